@@ -136,7 +136,6 @@ fn conclude(
     probes
 }
 
-/// Tries whether processes can connect to an address of their choice on loopback.
 fn try_loopback() -> Probe {
     let talk = || -> io::Result<()> {
         let listener = TcpListener::bind("127.66.0.1:0")?;

@@ -12,6 +12,7 @@ pub mod home;
 pub mod image;
 pub mod isolation;
 mod migration;
+mod mutex;
 pub mod network;
 pub mod process;
 pub mod schema;

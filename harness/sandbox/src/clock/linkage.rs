@@ -11,11 +11,10 @@ use object::elf::{FileHeader64, PT_INTERP};
 use object::read::elf::{FileHeader as _, ProgramHeader as _};
 use object::{NativeEndian, ReadCache};
 
-/// The header of a program for this machine.
 pub(super) type ElfHeader = FileHeader64<NativeEndian>;
 
 /// Returns the path of `program`, which is searched for in `PATH`.
-pub fn find(program: &OsStr) -> Option<PathBuf> {
+pub fn find_program(program: &OsStr) -> Option<PathBuf> {
     if Path::new(program).components().count() > 1 {
         return Some(program.into());
     }

@@ -39,9 +39,8 @@ mod vdso;
 
 pub use controller::ClockController;
 pub use format::{SKEWS_MAX, Slots};
-pub use linkage::find as find_program;
-pub use preload::{PRELOAD, preloaded_environment};
-pub use preload::{PreloadError, preload};
+pub use linkage::find_program;
+pub use preload::{PRELOAD, PreloadError, preload, preloaded_environment};
 pub use reader::ClockReader;
 pub use reading::Reading;
 pub use vdso::VdsoClock;

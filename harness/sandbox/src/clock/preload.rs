@@ -100,7 +100,7 @@ fn load(shim: &[u8], command: &mut Command, clock_file: &Path) -> Result<(), Pre
         return Err(PreloadError::NotBuilt);
     }
     // A program that does not exist or cannot be read causes an error when it is started.
-    if let Some(program) = linkage::find(command.get_program())
+    if let Some(program) = linkage::find_program(command.get_program())
         && linkage::is_static(&program).unwrap_or(false)
     {
         return Err(PreloadError::Static(program));
@@ -111,24 +111,22 @@ fn load(shim: &[u8], command: &mut Command, clock_file: &Path) -> Result<(), Pre
     };
     // The program may be started in another directory, so the path must be absolute.
     let clock = clock_file.canonicalize().map_err(failed(clock_file))?;
-    let library = beside(&clock, ".so");
+    let library = clock.with_added_extension("so");
     if library.as_os_str().as_bytes().iter().any(|byte| b" :".contains(byte)) {
         return Err(PreloadError::Path(library));
     }
     // Written under another name first, because a program that has the library loaded must not see
     // it change.
-    let fresh = beside(&clock, ".so.new");
+    let fresh = clock.with_added_extension("so.new");
     std::fs::write(&fresh, shim).map_err(failed(&fresh))?;
     std::fs::rename(&fresh, &library).map_err(failed(&library))?;
-    let preloaded = preloaded(library.into(), inherited(command));
+    let mut preloaded = library.into_os_string();
+    if let Some(others) = inherited(command).filter(|it| !it.is_empty()) {
+        preloaded.push(":");
+        preloaded.push(others);
+    }
     command.env(PRELOAD, preloaded).env(CLOCK, clock);
     Ok(())
-}
-
-fn beside(path: &Path, ending: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(ending);
-    name.into()
 }
 
 /// Returns the libraries that `command` would preload anyway.
@@ -136,19 +134,6 @@ fn inherited(command: &Command) -> Option<OsString> {
     match command.get_envs().find(|(name, _)| *name == PRELOAD) {
         Some((_, set)) => set.map(OsStr::to_owned),
         None => env::var_os(PRELOAD),
-    }
-}
-
-/// Returns the value of `LD_PRELOAD` with our library before the others.
-fn preloaded(shim: OsString, others: Option<OsString>) -> OsString {
-    match others {
-        Some(others) if !others.is_empty() => {
-            let mut all = shim;
-            all.push(":");
-            all.push(others);
-            all
-        }
-        _ => shim,
     }
 }
 

@@ -24,12 +24,9 @@ impl ClockReader {
     /// Opens the file at `path`. *Errors*: it is not the file of a clock.
     pub fn follow(path: &Path) -> io::Result<ClockReader> {
         let clock = ClockReader { file: File::open(path)? };
-        match clock.slots() {
-            Some(_) => Ok(clock),
-            None => {
-                Err(io::Error::new(io::ErrorKind::InvalidData, "this is not a clock control file"))
-            }
-        }
+        let invalid =
+            io::Error::new(io::ErrorKind::InvalidData, "this is not a clock control file");
+        clock.slots().map(|_| clock).ok_or(invalid)
     }
 
     /// Returns the shown time in microseconds since 1970.

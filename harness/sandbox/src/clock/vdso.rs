@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::iter::once;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -36,9 +35,8 @@ const SECTION_HEADER_BYTES: u64 = 64;
 pub struct VdsoClock {
     /// Only processes that listen here are counted, so that a helper's readings are no evidence.
     port: u16,
-    /// The skew in the first slot, which the next update applies.
-    pub function: ClockFunction,
-    other_slots: [ClockFunction; SKEWS_MAX - 1],
+    /// The skews that the next update applies.
+    slots: Slots,
     /// The count of each server process at its last update.
     counts: BTreeMap<Pid, u64>,
     /// For each slot, the skewed times that were counted once its skew had contributed to one.
@@ -50,8 +48,7 @@ impl VdsoClock {
     pub fn new(port: u16) -> VdsoClock {
         VdsoClock {
             port,
-            function: ClockFunction::NONE,
-            other_slots: [ClockFunction::NONE; SKEWS_MAX - 1],
+            slots: [ClockFunction::NONE; SKEWS_MAX],
             counts: BTreeMap::new(),
             skewed_reads: [0; SKEWS_MAX],
         }
@@ -59,8 +56,8 @@ impl VdsoClock {
 
     /// Sets the skews that the next update applies.
     pub fn set(&mut self, slots: &Slots) {
-        let functions = once(&mut self.function).chain(&mut self.other_slots);
-        for ((function, new), reads) in functions.zip(slots).zip(&mut self.skewed_reads) {
+        for ((function, new), reads) in self.slots.iter_mut().zip(slots).zip(&mut self.skewed_reads)
+        {
             if function != new {
                 *function = *new;
                 *reads = 0;
@@ -73,10 +70,8 @@ impl VdsoClock {
         self.skewed_reads[slot]
     }
 
-    /// Returns the skews with their slots.
     fn skews(&self) -> Vec<(usize, ClockFunction)> {
-        let functions = once(self.function).chain(self.other_slots);
-        functions.enumerate().filter(|(_, it)| *it != ClockFunction::NONE).collect()
+        self.slots.into_iter().enumerate().filter(|(_, it)| *it != ClockFunction::NONE).collect()
     }
 
     /// Gives a process of the node the current functions, and patches it first if necessary.

@@ -26,32 +26,28 @@ const SYNCED_CHANGES_MAX: usize = 1024;
 /// Identifies a file by its inode number.
 pub(super) type FileId = u64;
 
-/// The names in a directory, with their files.
 pub(super) type Names = BTreeMap<String, FileId>;
 
 /// All changes that are not durable.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct UnsyncedChanges {
-    /// Number of the next change.
     next: u64,
     /// Directories by path below the data directory, which itself is the empty path. A directory
     /// that is not listed is durable as it is.
-    directories: BTreeMap<String, Directory>,
-    files: BTreeMap<FileId, Vec<FileChange>>,
+    pub(super) directories: BTreeMap<String, Directory>,
+    pub(super) files: BTreeMap<FileId, Vec<FileChange>>,
 }
 
 /// The durable names of a directory, and the changes since.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Directory {
     pub(super) durable: Names,
-    /// Changes with their numbers.
     pub(super) pending: Vec<(u64, NameChange)>,
     /// Files whose changes of names were lost by a failed fsync. They are still visible, and may
     /// get a durable name later.
     lost: BTreeSet<FileId>,
 }
 
-/// One change of the names in a directory.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum NameChange {
     Create { name: String, file: FileId },
@@ -59,7 +55,6 @@ pub(super) enum NameChange {
     Remove { name: String, file: FileId },
 }
 
-/// One change of a file, and whether it is durable.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct FileChange {
     pub(super) number: u64,
@@ -67,18 +62,15 @@ pub(super) struct FileChange {
     pub(super) undo: Undo,
 }
 
-/// Whether a change is durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Fate {
     /// Unknown: no fsync has covered the change.
     Pending,
-    /// Durable.
     Durable,
     /// Lost for good, because the fsync that covered the change failed.
     Lost,
 }
 
-/// Undo record for a change of a file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Undo {
     pub(super) what: What,
@@ -91,7 +83,6 @@ pub(super) struct Undo {
     pub(super) beyond_holes: Vec<(u64, Vec<u8>)>,
 }
 
-/// Kind of change of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum What {
     /// `bytes` bytes were written at `offset`.
@@ -119,17 +110,8 @@ pub(super) enum Entry {
 }
 
 impl UnsyncedChanges {
-    /// Returns the number that the next change will have.
     pub(super) fn next(&self) -> u64 {
         self.next
-    }
-
-    pub(super) fn directories(&self) -> &BTreeMap<String, Directory> {
-        &self.directories
-    }
-
-    pub(super) fn files(&self) -> &BTreeMap<FileId, Vec<FileChange>> {
-        &self.files
     }
 
     pub(super) fn apply(&mut self, entry: Entry) {
@@ -177,7 +159,6 @@ impl UnsyncedChanges {
         self.directories.values().flat_map(of).collect()
     }
 
-    /// Removes and returns the changes of all files.
     pub(super) fn take_files(&mut self) -> BTreeMap<FileId, Vec<FileChange>> {
         std::mem::take(&mut self.files)
     }
@@ -315,7 +296,7 @@ mod tests {
         book.apply(write(7));
         let change = NameChange::Create { name: "new".to_owned(), file: 7 };
         book.apply(Entry::Named { directory: String::new(), change });
-        assert!(book.files().is_empty());
+        assert!(book.files.is_empty());
     }
 
     #[test]
@@ -324,7 +305,7 @@ mod tests {
         let mut settle = |fate| {
             book.apply(write(7));
             book.apply(Entry::Settled { file: 7, below: book.next(), fate });
-            book.files().get(&7).map_or(0, Vec::len)
+            book.files.get(&7).map_or(0, Vec::len)
         };
         assert_eq!(settle(Fate::Durable), 0);
         assert_eq!(settle(Fate::Lost), 1);

@@ -16,7 +16,6 @@ use xxhash_rust::xxh3::xxh3_64;
 /// How often a reader tries. A writer needs only a moment, unless it was killed halfway.
 const LOOKS_MAX: usize = 100;
 
-/// Overwrites the numbers in `file`.
 pub(super) fn write<const N: usize>(file: &File, numbers: [u64; N]) -> io::Result<()> {
     let mut bytes = numbers.map(u64::to_le_bytes).concat();
     let hash = xxh3_64(&bytes);

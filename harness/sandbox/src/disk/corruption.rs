@@ -50,19 +50,6 @@ pub struct Damage {
     pub bytes: u64,
 }
 
-/// Damages one random file whose name begins with `names`. *Requires* that no process has it open.
-/// *Returns* the change, or `None` if no such file has content.
-pub fn damage(
-    data: &Path,
-    names: &str,
-    decay: Decay,
-    rng: &mut impl Rng,
-) -> io::Result<Option<Damage>> {
-    let matches =
-        |path: &Path| path.file_name().is_some_and(|it| it.to_string_lossy().starts_with(names));
-    corrupt(data, data, &matches, decay.into(), rng)
-}
-
 /// How a file is corrupted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -86,8 +73,8 @@ impl From<Decay> for CorruptionMode {
 }
 
 /// Durably corrupts a random file whose path below `data` matches. Old contents come from the directory `copy`.
-/// *Returns* `None` if no file could be changed.
-pub(super) fn corrupt(
+/// *Requires* that no process has the file open. *Returns* `None` if no file could be changed.
+pub fn corrupt(
     data: &Path,
     copy: &Path,
     matches: &dyn Fn(&Path) -> bool,
@@ -182,6 +169,16 @@ mod tests {
     use rand::rngs::ChaCha8Rng;
 
     use super::*;
+
+    /// Corrupts a file whose path begins with `prefix`.
+    fn damage(
+        data: &Path,
+        prefix: &str,
+        decay: Decay,
+        rng: &mut impl Rng,
+    ) -> io::Result<Option<Damage>> {
+        corrupt(data, data, &|path| path.to_string_lossy().starts_with(prefix), decay.into(), rng)
+    }
 
     /// Returns a directory with a log with preallocated space, a table, and an empty lock file.
     fn disk() -> tempfile::TempDir {

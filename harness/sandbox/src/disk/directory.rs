@@ -164,7 +164,7 @@ impl DataDirectory {
             // The ledger names files by their paths, and they are rewritten in place.
             files_below(&self.path)?.iter().try_for_each(|(path, _)| refuse_link(path))?;
             self.refuse_hard_links()?;
-            Ok((power_loss::discard_unsynced(&self.path, remains, rng)?, Vec::new()))
+            Ok((power_loss::lose_power(&self.path, remains, rng)?, Vec::new()))
         })
     }
 

@@ -14,7 +14,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 use vfs::{Lock, SystemDisk, Vfs, VfsFile};
 
@@ -24,6 +24,7 @@ use super::ledger::{Ledger, Room};
 use super::orders::{Faults, Operation};
 use super::power_loss::names_in;
 use crate::disk::point::Step;
+use crate::mutex::locked;
 
 /// The disk of one node. *Requires* that nothing else writes to its files, because the ledger would
 /// miss these changes.
@@ -50,7 +51,7 @@ impl FaultyDisk {
         let last = |(_, directory): &(&String, &Directory)| {
             directory.pending.last().map(|(number, _)| *number)
         };
-        if let Some((path, directory)) = book.directories().iter().max_by_key(last)
+        if let Some((path, directory)) = book.directories.iter().max_by_key(last)
             && let Some((_, change)) = directory.pending.last()
             && !change.is_seen_in(&names_in(&data.join(path))?)
         {
@@ -61,10 +62,6 @@ impl FaultyDisk {
             FaultyDisk { data: data.to_owned(), shared: Arc::new(shared), open: Mutex::default() };
         disk.forget_removed()?;
         Ok(disk)
-    }
-
-    fn names(&self) -> MutexGuard<'_, HashMap<FileId, Weak<FaultyFile<Ledger>>>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the path of a directory as the ledger stores it.
@@ -79,7 +76,7 @@ impl FaultyDisk {
         let name = path.file_name().and_then(|name| name.to_str());
         let (above, name) = path.parent().zip(name).ok_or(ErrorKind::InvalidInput)?;
         let directory = self.directory(above)?;
-        if !self.shared.ledger.ask(|book| book.directories().contains_key(&directory)) {
+        if !self.shared.ledger.ask(|book| book.directories.contains_key(&directory)) {
             let durable = names_in(above)?;
             self.shared.ledger.note(Entry::Found { directory: directory.clone(), durable })?;
         }
@@ -101,7 +98,6 @@ impl FaultyDisk {
         done
     }
 
-    /// Returns the shared state of an open file.
     fn file(
         &self,
         open: &mut HashMap<FileId, Weak<FaultyFile<Ledger>>>,
@@ -142,7 +138,7 @@ impl FaultyDisk {
         }
         let (directory, name) = self.split(path)?;
         // The ledger must know the inode before the file has a name.
-        let new = self.shared.ledger.room().new_file();
+        let new = self.shared.ledger.room.new_file();
         let file = SystemDisk.create(&new)?;
         let id = fs::metadata(&new)?.ino();
         open.remove(&id);
@@ -153,7 +149,7 @@ impl FaultyDisk {
 
     fn move_to_other_directory(&self, from: &Path, to: &Path) -> io::Result<()> {
         {
-            let _names = self.names();
+            let _names = locked(&self.open);
             let (directory, name) = self.split(to)?;
             let change = NameChange::Create { name, file: fs::metadata(from)?.ino() };
             self.rename_noted(directory, change, || fs::hard_link(from, to))?;
@@ -165,7 +161,7 @@ impl FaultyDisk {
     /// Deletes removed files that no power loss can bring back.
     fn forget_removed(&self) -> io::Result<()> {
         let named = self.shared.ledger.ask(UnsyncedChanges::named);
-        for path in self.shared.ledger.room().list()? {
+        for path in self.shared.ledger.room.list()? {
             if !named.contains(&fs::metadata(&path)?.ino()) {
                 fs::remove_file(path)?;
             }
@@ -177,11 +173,11 @@ impl FaultyDisk {
 impl Vfs for FaultyDisk {
     fn create(&self, path: &Path) -> io::Result<Arc<dyn VfsFile>> {
         self.shared.faults.strike(Operation::Write)?;
-        Ok(self.create_with(&mut self.names(), path)?)
+        Ok(self.create_with(&mut locked(&self.open), path)?)
     }
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn VfsFile>> {
-        Ok(self.open_with(&mut self.names(), path)?)
+        Ok(self.open_with(&mut locked(&self.open), path)?)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -189,12 +185,12 @@ impl Vfs for FaultyDisk {
             return self.move_to_other_directory(from, to);
         }
         self.shared.faults.strike(Operation::Change)?;
-        let _names = self.names();
+        let _names = locked(&self.open);
         let file = fs::metadata(from)?.ino();
         let ((directory, old), (_, new)) = (self.split(from)?, self.split(to)?);
         match fs::metadata(to) {
             Err(error) if error.kind() == ErrorKind::NotFound => {}
-            there => self.shared.ledger.room().keep(there?.ino(), to)?,
+            there => self.shared.ledger.room.keep(there?.ino(), to)?,
         }
         let change = NameChange::Rename { from: old, to: new, file };
         self.rename_noted(directory, change, || SystemDisk.rename(from, to))?;
@@ -203,10 +199,10 @@ impl Vfs for FaultyDisk {
 
     fn remove(&self, path: &Path) -> io::Result<()> {
         self.shared.faults.strike(Operation::Change)?;
-        let _names = self.names();
+        let _names = locked(&self.open);
         let file = fs::metadata(path)?.ino();
         let (directory, name) = self.split(path)?;
-        self.shared.ledger.room().keep(file, path)?;
+        self.shared.ledger.room.keep(file, path)?;
         let change = NameChange::Remove { name, file };
         self.rename_noted(directory, change, || SystemDisk.remove(path))?;
         self.shared.faults.reach(Step::Removed, path)
@@ -223,14 +219,14 @@ impl Vfs for FaultyDisk {
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
         let directory = self.directory(path)?;
         let below = {
-            let _names = self.names();
+            let _names = locked(&self.open);
             self.shared.ledger.ask(UnsyncedChanges::next)
         };
         let struck = self.shared.faults.strike(Operation::Sync);
         let synced = struck.and_then(|()| SystemDisk.sync_directory(path));
         let fate = if synced.is_ok() { Fate::Durable } else { Fate::Lost };
-        let mut open = self.names();
-        if self.shared.ledger.ask(|book| book.directories().contains_key(&directory)) {
+        let mut open = locked(&self.open);
+        if self.shared.ledger.ask(|book| book.directories.contains_key(&directory)) {
             self.shared.ledger.note(Entry::NamesSettled { directory, below, fate })?;
             self.forget_removed()?;
         }

@@ -11,7 +11,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use rustix::fs::{SeekFrom, seek};
 use rustix::io::Errno;
@@ -20,6 +20,7 @@ use vfs::VfsFile;
 use super::book::{Fate, FileId, Undo, What};
 use super::orders::{Faults, Operation};
 use crate::disk::point::Step;
+use crate::mutex::locked;
 
 pub(super) static ZEROS: [u8; 64 << 10] = [0; _];
 
@@ -33,7 +34,6 @@ pub(super) trait Changes: Debug + Send + Sync {
     fn settle(&self, file: FileId, below: u64, fate: Fate) -> io::Result<()>;
 }
 
-/// State shared by a disk and its open files.
 #[derive(Debug)]
 pub(super) struct Shared<L> {
     pub(super) ledger: L,
@@ -43,7 +43,7 @@ pub(super) struct Shared<L> {
 /// An open file, shared by all its handles.
 #[derive(Debug)]
 pub(super) struct FaultyFile<L> {
-    id: FileId,
+    pub(super) id: FileId,
     file: Arc<dyn VfsFile>,
     /// Path under which the file was first opened.
     path: PathBuf,
@@ -57,14 +57,12 @@ pub(super) struct FaultyFile<L> {
 /// Sizes that are cached to avoid a system call before each write.
 #[derive(Clone, Copy, Debug)]
 struct Extent {
-    /// Length of the file in bytes.
     length: u64,
     /// Everything from this offset on is zero: preallocated space, of which nothing need be saved.
     content: u64,
 }
 
 impl<L: Changes> FaultyFile<L> {
-    /// Returns the file `id`, which was opened as `file` under `path`.
     pub(super) fn new(
         id: FileId,
         file: Arc<dyn VfsFile>,
@@ -108,16 +106,8 @@ impl<L: Changes> FaultyFile<L> {
         }
     }
 
-    pub(super) fn id(&self) -> FileId {
-        self.id
-    }
-
     pub(super) fn length(&self) -> u64 {
-        self.extent().length
-    }
-
-    fn extent(&self) -> MutexGuard<'_, Extent> {
-        self.extent.lock().unwrap_or_else(PoisonError::into_inner)
+        locked(&self.extent).length
     }
 
     /// Returns the bytes from `begin` to `end`, as far as the file goes, without zeros at the end.
@@ -147,7 +137,7 @@ impl<L: Changes> FaultyFile<L> {
 
     /// Overwrites `range` with zeros, without extending the file, and shows each write to `observe`.
     pub(super) fn clear(&self, range: Range<u64>, observe: impl Fn(u64, &[u8])) -> io::Result<()> {
-        let end = range.end.min(self.extent().content);
+        let end = range.end.min(locked(&self.extent).content);
         for part in self.without_holes(range.start..end)? {
             for offset in part.clone().step_by(ZEROS.len()) {
                 let zeros = &ZEROS[..ZEROS.len().min((part.end - offset) as usize)];
@@ -163,7 +153,7 @@ impl<L: Changes> FaultyFile<L> {
         if bytes.is_empty() {
             return Ok(());
         }
-        let mut extent = self.extent();
+        let mut extent = locked(&self.extent);
         let end = offset + bytes.len() as u64;
         let old = self.old(*extent, offset, end)?;
         let what = What::Write { offset, bytes: bytes.len() as u64 };
@@ -180,7 +170,7 @@ impl<L: Changes> FaultyFile<L> {
     /// Syncs the file, and lets `settle` record the fate of the changes below a number.
     pub(super) fn sync_with(&self, settle: &dyn Fn(u64, Fate) -> io::Result<()>) -> io::Result<()> {
         let below = {
-            let _no_write_is_half_done = self.extent();
+            let _no_write_is_half_done = locked(&self.extent);
             self.shared.ledger.next()
         };
         let struck = self.shared.faults.strike(Operation::Sync);
@@ -197,7 +187,7 @@ impl<L: Changes> FaultyFile<L> {
         length: u64,
         resize: impl FnOnce(&dyn VfsFile) -> io::Result<()>,
     ) -> io::Result<()> {
-        let mut extent = self.extent();
+        let mut extent = locked(&self.extent);
         let mut undo = Undo {
             what: What::Length(length),
             length: extent.length,
@@ -246,7 +236,7 @@ impl<L: Changes> VfsFile for FaultyFile<L> {
 
     fn allocate(&self, length: u64) -> io::Result<()> {
         self.shared.faults.strike(Operation::Write)?;
-        if length <= self.extent().length {
+        if length <= locked(&self.extent).length {
             return self.file.allocate(length);
         }
         self.resize(length, |file| file.allocate(length))

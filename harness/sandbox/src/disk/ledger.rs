@@ -21,13 +21,14 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use serde::Serialize;
 use vfs::in_turn;
 
 use super::book::{Entry, Fate, FileId, Undo, UnsyncedChanges};
 use super::faulty_file::Changes;
+use crate::mutex::locked;
 
 /// Directory of the ledger within the data directory. The leading dot keeps it apart from the
 /// engine's files.
@@ -137,10 +138,9 @@ const LOCK: &str = "LOCK";
 const LEDGER: &str = "ledger";
 const NEXT: &str = "ledger.new";
 
-/// The ledger of a running node.
 #[derive(Debug)]
 pub(super) struct Ledger {
-    room: Room,
+    pub(super) room: Room,
     /// One lock for book and file, so that both have their entries in the same order.
     open: Mutex<Open>,
 }
@@ -155,27 +155,21 @@ struct Open {
 }
 
 impl Ledger {
-    /// Starts a ledger with `book`.
     pub(super) fn begin(room: Room, book: UnsyncedChanges) -> io::Result<Ledger> {
         let (file, bytes) = in_turn(|| room.write(&book))?;
         let open = Open { book, file, bytes, bytes_max: 2 * bytes + GROWTH_BYTES };
         Ok(Ledger { room, open: Mutex::new(open) })
     }
 
-    pub(super) fn room(&self) -> &Room {
-        &self.room
-    }
-
-    /// Answers a question about the book, under its lock.
     pub(super) fn ask<T>(&self, question: impl FnOnce(&UnsyncedChanges) -> T) -> T {
-        question(&self.open().book)
+        question(&locked(&self.open).book)
     }
 
     /// Records what is about to be done, or how it ended. If this returns an error, the change must
     /// not be made.
     pub(super) fn note(&self, entry: Entry) -> io::Result<()> {
         let text = line(&entry)?;
-        let mut open = self.open();
+        let mut open = locked(&self.open);
         // Written at a fixed offset, so that the next entry overwrites an incomplete line left by
         // an error.
         open.file.write_all_at(&text, open.bytes)?;
@@ -194,10 +188,6 @@ impl Ledger {
         (open.file, open.bytes, open.bytes_max) = (file, bytes, 2 * bytes + GROWTH_BYTES);
         Ok(())
     }
-
-    fn open(&self) -> MutexGuard<'_, Open> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Changes for Ledger {
@@ -210,7 +200,7 @@ impl Changes for Ledger {
     }
 
     fn settle(&self, file: FileId, below: u64, fate: Fate) -> io::Result<()> {
-        if !self.ask(|book| book.files().contains_key(&file)) {
+        if !self.ask(|book| book.files.contains_key(&file)) {
             return Ok(());
         }
         self.note(Entry::Settled { file, below, fate })

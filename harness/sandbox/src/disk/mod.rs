@@ -9,7 +9,7 @@
 //! any server     MountedDisk does the same behind a mounted file system
 //!
 //! node is down   lose_power(data)  ◄── Ledger     undoes these changes
-//!                damage, erase, mirror            changes or deletes durable data
+//!                corrupt, erase, mirror           changes or deletes durable data
 //! ```
 //!
 //! | type | file | purpose |
@@ -47,7 +47,7 @@ pub mod recording;
 mod rewind;
 mod survival;
 
-pub use corruption::{CorruptionMode, Damage, Decay, damage};
+pub use corruption::{CorruptionMode, Damage, Decay, corrupt};
 pub use directory::{DataDirectory, RestoredState};
 pub use erase::{DataSize, count_entries, erase, measure};
 pub use faulty::FaultyDisk;

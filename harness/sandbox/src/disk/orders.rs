@@ -25,7 +25,7 @@
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
@@ -36,13 +36,12 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::checked_numbers;
 use super::power::Power;
 use crate::disk::{Point, point::Step};
+use crate::mutex::locked;
 
 /// How long a node may hold the lock on its orders. It takes microseconds, unless the process is
 /// stopped.
 const LOCK_DEADLINE: Duration = Duration::from_secs(10);
-/// Pause between two attempts to take the lock.
 const TRY_AGAIN: Duration = Duration::from_micros(100);
-/// How often a delayed fsync checks that its orders still apply.
 const DELAY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// While this file exists beside the orders, a node stops at its point instead of killing itself.
@@ -176,7 +175,6 @@ impl DiskFaultCounts {
     }
 }
 
-/// Takes the lock on orders, within `patience`.
 fn lock(orders: &File, patience: Duration) -> io::Result<()> {
     let deadline = Instant::now() + patience;
     loop {
@@ -200,18 +198,15 @@ fn open(directory: &Path, name: &str) -> io::Result<File> {
     options.read(true).write(true).create(true).truncate(false).open(directory.join(name))
 }
 
-/// Kinds of operations that faults distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Operation {
     /// Needs free space on the disk.
     Write,
     /// Changes names, or frees space.
     Change,
-    /// An fsync.
     Sync,
 }
 
-/// The faults of one running node.
 #[derive(Debug)]
 pub(super) struct Faults {
     orders: File,
@@ -224,7 +219,6 @@ pub(super) struct Faults {
 #[derive(Debug)]
 struct Told {
     hits: DiskFaultCounts,
-    /// Number of random draws made so far.
     draws: u64,
 }
 
@@ -288,7 +282,7 @@ impl Faults {
         if ends {
             if stops {
                 // No other thread may be stopped while it holds the lock on the orders.
-                let _told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
+                let _told = locked(&self.told);
                 raise(Signal::SIGSTOP)?;
             }
             raise(Signal::SIGKILL)?;
@@ -299,7 +293,7 @@ impl Faults {
     /// Makes a decision by the orders in force, and counts its hits before the orders can change.
     fn obey<T>(&self, decide: impl FnOnce(&DiskFaultSettings, &mut Told) -> T) -> io::Result<T> {
         // The threads of a node share one lock on the file, so they need a mutex among themselves.
-        let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut told = locked(&self.told);
         self.orders.lock()?;
         let decided = DiskFaultSettings::read(&self.orders).and_then(|orders| {
             let before = told.hits;

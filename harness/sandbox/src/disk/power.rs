@@ -10,10 +10,12 @@
 //! The bundled store needs none of this, because its file layer dies with its process.
 
 use std::io;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use nix::errno::Errno;
+
+use crate::mutex::locked;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum State {
@@ -42,23 +44,20 @@ impl Power {
 
     /// Sleeps for `duration`, or until the power is cut. Returns whether it has not been cut.
     pub(super) fn sleep(&self, duration: Duration) -> bool {
-        let woken = self.changed.wait_timeout_while(self.state(), duration, |it| *it != State::Off);
+        let woken =
+            self.changed.wait_timeout_while(locked(&self.state), duration, |it| *it != State::Off);
         woken.unwrap_or_else(PoisonError::into_inner).1.timed_out()
     }
 
     /// Waits while the disk is stalled. *Errors*: `EIO` if the power is cut.
     pub(super) fn require(&self) -> io::Result<()> {
-        let state = self.changed.wait_while(self.state(), |it| *it == State::Stalled);
+        let state = self.changed.wait_while(locked(&self.state), |it| *it == State::Stalled);
         let is_on = *state.unwrap_or_else(PoisonError::into_inner) == State::On;
         if is_on { Ok(()) } else { Err(Errno::EIO.into()) }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn set(&self, state: State) {
-        *self.state() = state;
+        *locked(&self.state) = state;
         self.changed.notify_all();
     }
 }

@@ -68,20 +68,11 @@ impl LossReport {
 }
 
 /// Discards what a killed node had not synced. What survives of it is drawn from `rng` according to
-/// `remains`. *Returns* what was discarded: zeros if the directory is empty or does not exist.
+/// `remains`. *Returns* what was discarded: nothing if the directory is empty or does not exist.
 ///
 /// *Errors*: `WouldBlock` while the node runs; `NotFound` if there are files, but not those of a
 /// [`FaultyDisk`](super::FaultyDisk), so that it is unknown what was synced.
-pub fn lose_power(data: &Path, remains: Remains, rng: &mut impl Rng) -> io::Result<Lost> {
-    discard_unsynced(data, remains, rng).map(|report| report.total)
-}
-
-/// Carries out [`lose_power`], and also returns which files changed.
-pub(super) fn discard_unsynced(
-    data: &Path,
-    remains: Remains,
-    rng: &mut impl Rng,
-) -> io::Result<LossReport> {
+pub fn lose_power(data: &Path, remains: Remains, rng: &mut impl Rng) -> io::Result<LossReport> {
     let mut lost = LossReport::default();
     if super::count_entries(data)? == 0 {
         return Ok(lost);
@@ -89,7 +80,7 @@ pub(super) fn discard_unsynced(
     let room = Room::enter(data)?;
     let book = room.read()?;
     let mut directories = Vec::new();
-    for (path, directory) in book.directories() {
+    for (path, directory) in &book.directories {
         let path = data.join(path);
         let seen = names_in(&path)?;
         let left = names_left(directory, remains, rng, &mut lost.total);
@@ -122,7 +113,6 @@ fn places(room: &Room, directories: &[Settled]) -> io::Result<BTreeMap<FileId, P
     Ok(places)
 }
 
-/// Returns the files in a directory.
 pub(super) fn names_in(directory: &Path) -> io::Result<Names> {
     let mut names = Names::new();
     for entry in fs::read_dir(directory)? {
@@ -161,7 +151,7 @@ fn restore_files(
 ) -> io::Result<()> {
     let named: BTreeSet<FileId> =
         directories.iter().flat_map(|(_, _, left)| left.values().copied()).collect();
-    for (file, changes) in book.files() {
+    for (file, changes) in &book.files {
         // A file without a path was removed for good, and was written through a handle that was
         // still open.
         let Some(place) = places.get(file) else { continue };

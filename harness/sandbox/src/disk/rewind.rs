@@ -12,7 +12,6 @@ use std::os::unix::fs::FileExt;
 use super::book::{FileChange, Undo, What};
 use super::survival::{Kept, Survival};
 
-/// A change to be reapplied.
 enum Redo {
     Write { offset: u64, bytes: Vec<u8> },
     Length(u64),

@@ -52,7 +52,6 @@ impl Remains {
     }
 }
 
-/// What survives of the changes of a file.
 #[derive(Debug)]
 pub(super) struct Survival {
     /// One entry for each change.
@@ -61,11 +60,9 @@ pub(super) struct Survival {
     pub(super) length: u64,
 }
 
-/// What survives of one change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Kept {
     Nothing,
-    /// The change of length.
     Length,
     /// The zeros that a truncation left in these ranges, but not its length.
     Zeros(Vec<Range<u64>>),

@@ -27,7 +27,6 @@ const WHITEOUT: &[u8] = b".wh.";
 /// This entry removes all that lower layers have in its directory.
 const OPAQUE: &str = ".wh..wh..opq";
 
-/// Opens a file that may be compressed.
 pub(super) fn decompress(path: &Path) -> Result<Box<dyn Read>> {
     Ok(decoding::decompress(BufReader::new(File::open(path)?))?)
 }
@@ -47,7 +46,7 @@ pub(super) fn apply_verified(
     owners: &mut Owners,
 ) -> Result<()> {
     let mut layer = Hashing(decompress(file)?, Sha256::new());
-    apply_with_owners(&mut layer, root, owners)?;
+    apply(&mut layer, root, owners)?;
     io::copy(&mut layer, &mut io::sink())?;
     ensure!(
         format!("sha256:{}", hex(&layer.1.finalize())) == digest,
@@ -56,11 +55,7 @@ pub(super) fn apply_verified(
     Ok(())
 }
 
-pub(super) fn apply(layer: impl Read, root: &Path) -> Result<()> {
-    apply_with_owners(layer, root, &mut Owners::default())
-}
-
-fn apply_with_owners(layer: impl Read, root: &Path, owners: &mut Owners) -> Result<()> {
+pub(super) fn apply(layer: impl Read, root: &Path, owners: &mut Owners) -> Result<()> {
     let mut written = HashSet::new();
     for entry in Archive::new(layer).entries()? {
         // The error would quote a header, which is binary data if this is no tar archive.

@@ -18,7 +18,6 @@ use crate::home::resolve;
 
 const NESTED_INDEXES_MAX: usize = 8;
 
-/// The parts of an image.
 pub(super) struct Manifest {
     /// The digest of `config`.
     pub(super) digest: String,
@@ -27,7 +26,6 @@ pub(super) struct Manifest {
     pub(super) layers: Vec<(PathBuf, String)>,
 }
 
-/// The configuration of an image.
 #[derive(Clone, Debug, Deserialize)]
 pub(super) struct Config {
     #[serde(flatten)]
@@ -137,7 +135,6 @@ impl Manifest {
     }
 }
 
-/// Whether `directory` has a manifest of either kind.
 pub(super) fn is_in(directory: &Path) -> bool {
     ["manifest.json", "index.json"].iter().any(|it| directory.join(it).exists())
 }

@@ -27,12 +27,13 @@ use std::net::Ipv4Addr;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use anyhow::{Context, Result, ensure};
 
 use crate::isolation::users::id_maps;
 use crate::migration;
+use crate::mutex::locked;
 pub use health_check::{HealthCheck, HealthTimes};
 use manifest::{Config, Manifest};
 pub use mounts::{Content, Mount};
@@ -97,7 +98,7 @@ impl Image {
     /// Returns the image that a suite names, which stays the same for the life of this process.
     pub fn open(name: &str) -> Result<Image> {
         id_maps::request();
-        let mut opened = OPENED.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut opened = locked(&OPENED);
         if !opened.contains_key(name) {
             let image = cache().and_then(|cache| Image::open_in(&cache, name));
             opened.insert(
@@ -110,18 +111,15 @@ impl Image {
 
     /// Returns the directory of each image that this process has opened, by name.
     pub fn opened() -> BTreeMap<String, String> {
-        let mut directories = BTreeMap::new();
-        for (name, image) in &*OPENED.lock().unwrap_or_else(PoisonError::into_inner) {
-            directories.insert(name.clone(), image.directory.display().to_string());
-        }
-        directories
+        let opened = locked(&OPENED);
+        opened.iter().map(|(name, it)| (name.clone(), it.directory.display().to_string())).collect()
     }
 
     /// Takes over an image that another process has [opened](Image::opened).
     pub fn adopt(name: &str, directory: &Path) -> Result<()> {
         id_maps::request();
         let image = Image { is_adopted: true, ..Image::read(name, directory.to_owned())? };
-        OPENED.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), image);
+        locked(&OPENED).insert(name.to_owned(), image);
         Ok(())
     }
 
@@ -189,7 +187,6 @@ impl Image {
     }
 }
 
-/// Where an image comes from.
 enum Source<'a> {
     Directory(&'a Path),
     Archive(&'a Path),
@@ -250,7 +247,7 @@ impl Source<'_> {
                 &saved
             }
         };
-        layer::apply(layer::decompress(archive)?, &directory)
+        layer::apply(layer::decompress(archive)?, &directory, &mut owners::Owners::default())
             .context("expected a complete tar archive: plain, gzip or zstd")?;
         Ok(directory)
     }

@@ -18,7 +18,6 @@ use crate::home::resolve;
 pub(crate) const FILE: &str = "owners-1.json";
 const SET_ID_BITS: u32 = 0o6000;
 
-/// The owner and permissions of a file.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Ownership {
     pub(super) uid: u32,

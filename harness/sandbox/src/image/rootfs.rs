@@ -182,7 +182,6 @@ impl Rootfs {
         Ok(traffic.is_idle(exec::is_listening(&self.home).unwrap_or(false))?)
     }
 
-    /// Returns the paths in the container at which `program` is looked for.
     fn search_paths(&self, program: &Path) -> Vec<PathBuf> {
         let directories =
             if program.components().count() == 1 { self.variable("PATH") } else { "." };

@@ -109,7 +109,8 @@ fn a_layer_changes_nothing_outside_its_directory() {
         };
         let (before, entries) =
             (state(), entries.replace("OUTSIDE", outside.path().to_str().unwrap()));
-        let result = layer::apply(&archive(&entries.split(", ").collect::<Vec<_>>())[..], &root);
+        let bytes = archive(&entries.split(", ").collect::<Vec<_>>());
+        let result = layer::apply(&bytes[..], &root, &mut super::owners::Owners::default());
         assert_eq!(state(), before, "{entries}: {result:?}");
     }
 }

@@ -14,19 +14,20 @@ use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{getegid, geteuid};
 use serde::{Deserialize, Serialize};
 
-use super::{namespaces, seccomp};
+use super::namespaces;
+use super::seccomp::{self, Rule};
 
 const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
 const CAP_DAC_OVERRIDE: libc::c_ulong = 1;
 const SECBIT_NO_SETUID_FIXUP: libc::c_ulong = 1 << 2;
-const IGNORED_CALLS: &[libc::c_long] = &[
+const IGNORED_CALLS: &[Rule] = &[
     #[cfg(target_arch = "x86_64")]
-    libc::SYS_chown,
+    Rule::all(libc::SYS_chown),
     #[cfg(target_arch = "x86_64")]
-    libc::SYS_lchown,
-    libc::SYS_fchown,
-    libc::SYS_fchownat,
-    libc::SYS_setgroups,
+    Rule::all(libc::SYS_lchown),
+    Rule::all(libc::SYS_fchown),
+    Rule::all(libc::SYS_fchownat),
+    Rule::all(libc::SYS_setgroups),
 ];
 
 /// The user and group that the processes of a container see.

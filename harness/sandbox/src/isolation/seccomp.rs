@@ -30,14 +30,10 @@ impl Rule {
     }
 }
 
-/// Applies `action` to the `calls` of this thread and of all that it starts. Returns the result of seccomp(2).
-pub(super) fn install(calls: &[c_long], action: u32, flags: c_ulong) -> nix::Result<c_long> {
-    install_rules(&calls.iter().copied().map(Rule::all).collect::<Vec<_>>(), action, flags)
-}
-
-/// Applies `action` to the calls that `rules` select.
+/// Applies `action` to the calls that `rules` select, in this thread and all that it starts. Returns the result of
+/// seccomp(2).
 #[expect(unsafe_code, reason = "neither nix nor rustix wraps seccomp")]
-pub(super) fn install_rules(rules: &[Rule], action: u32, flags: c_ulong) -> nix::Result<c_long> {
+pub(super) fn install(rules: &[Rule], action: u32, flags: c_ulong) -> nix::Result<c_long> {
     let instruction = |code: u32, k, jt, jf| sock_filter { code: code as u16, jt, jf, k };
     let load = |offset: usize| instruction(libc::BPF_LD | libc::BPF_ABS, offset as u32, 0, 0);
     let skip_if =

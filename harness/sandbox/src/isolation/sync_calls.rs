@@ -89,7 +89,7 @@ pub(super) fn listen(rules: &[Rule]) -> io::Result<OwnedFd> {
 
 fn install(rules: &[Rule], flags: libc::c_ulong) -> io::Result<OwnedFd> {
     let flags = flags | libc::SECCOMP_FILTER_FLAG_NEW_LISTENER;
-    let listener = seccomp::install_rules(rules, libc::SECCOMP_RET_USER_NOTIF, flags)?;
+    let listener = seccomp::install(rules, libc::SECCOMP_RET_USER_NOTIF, flags)?;
     // SAFETY: with this flag, the result is a new descriptor that nothing else owns.
     Ok(unsafe { OwnedFd::from_raw_fd(listener as i32) })
 }

@@ -12,6 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
 /// A partition: for each receiving node, the senders whose packets are dropped.
@@ -42,12 +43,8 @@ impl Grudge {
 
     /// Splits the network into any number of groups that cannot reach each other.
     pub fn split(groups: &[Vec<String>]) -> Self {
-        let others = |i: usize| groups.iter().enumerate().filter(move |(j, _)| i != *j);
-        let cut = |(i, group): (usize, &Vec<String>)| {
-            others(i)
-                .fold(Grudge::none(), |all, (_, other)| all.union(&Grudge::one_way(other, group)))
-        };
-        groups.iter().enumerate().map(cut).fold(Grudge::none(), |all, part| all.union(&part))
+        let pairs = groups.iter().combinations(2);
+        pairs.fold(Grudge::none(), |all, pair| all.union(&Grudge::halves(pair[0], pair[1])))
     }
 
     /// Cuts `node` off from all other `nodes`, which still reach each other.
@@ -156,15 +153,10 @@ impl Grudge {
                 None => sides.push(vec![node]),
             }
         }
-        (Grudge::split(&owned(&sides)) == *self).then_some(sides)
+        let owned = |side: &Vec<&str>| side.iter().map(|&node| node.to_owned()).collect_vec();
+        (Grudge::split(&sides.iter().map(owned).collect_vec()) == *self).then_some(sides)
     }
-}
 
-fn owned(sides: &[Vec<&str>]) -> Vec<Vec<String>> {
-    sides.iter().map(|side| side.iter().map(|&node| node.to_owned()).collect()).collect()
-}
-
-impl Grudge {
     /// Lists the cut links: `n1 → n3, n1 ↔ n4`, or `all links among n1 n2 n3`.
     pub fn describe_links(&self) -> String {
         let nodes: Vec<&str> = self.nodes().into_iter().collect();

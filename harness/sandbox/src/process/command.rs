@@ -7,7 +7,6 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use tokio::time::timeout;
 
 const OUTPUT_BYTES_MAX: usize = 64 << 10;
 
@@ -37,7 +36,7 @@ pub async fn run_with(
     command.stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0);
     let child = command.spawn().with_context(|| format!("failed to start {program}"))?;
     let mut group = KillOnDrop(child.id().map(|id| Pid::from_raw(id.cast_signed())));
-    let done = timeout(timeout, child.wait_with_output()).await;
+    let done = tokio::time::timeout(timeout, child.wait_with_output()).await;
     let done = done.map_err(|_| anyhow!("{program} did not exit within {timeout:?}"))??;
     group.0.take();
     let said =
@@ -47,7 +46,7 @@ pub async fn run_with(
         .into_owned())
 }
 
-/// Whether an error of [`run`] means that the program, or one that its shell called, could not be started.
+/// Whether an error of [`run_with`] means that the program, or one that its shell called, could not be started.
 /// It reads the message, which is all that arrives from another host.
 pub fn is_start_failure(error: &anyhow::Error) -> bool {
     let message = format!("{error:#}");

@@ -16,19 +16,16 @@ use rustix::process::{Resource, Rlimit, prlimit};
 
 use super::proc_stat::{directory_of, io_error, process};
 
-/// Returns the file descriptors that `pid` has open.
 pub(super) fn open(pid: Pid) -> io::Result<BTreeSet<u64>> {
     let numbers = fs::read_dir(directory_of(pid)?.join("fd"))?;
     Ok(numbers.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect())
 }
 
-/// Returns the lowest free file descriptor.
 pub(super) fn lowest_free(open: &BTreeSet<u64>) -> u64 {
     let count = open.len() as u64;
     (0..=count).find(|number| !open.contains(number)).expect("one of `count + 1` numbers is free")
 }
 
-/// Returns the limits of open files of `pid`.
 pub(super) fn limits(pid: Pid) -> io::Result<Rlimit> {
     let files = process(pid)?.limits().map_err(io_error)?.max_open_files;
     let number = |limit| match limit {

@@ -37,7 +37,7 @@ use std::io;
 use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -49,6 +49,7 @@ use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::isolation::{container, fork_setup};
+use crate::mutex::locked;
 pub use connections::{Connections, ResetEvidence};
 pub use evidence::{ExitEvidence, FilesEvidence, ProcessError, StateEvidence};
 pub use killer::Killer;
@@ -61,7 +62,6 @@ use thread_waits::ThreadWaits;
 /// How long the kernel may take to pause, continue or kill a node. It takes microseconds, unless
 /// the node hangs in disk I/O or the machine is overloaded.
 const EVIDENCE_DEADLINE: Duration = Duration::from_secs(10);
-/// Interval between two reads of `/proc`.
 const LOOK_AGAIN: Duration = Duration::from_millis(1);
 
 /// The process of a node, running or ended. Dropping it kills the process.
@@ -95,19 +95,9 @@ pub struct StartOptions {
 
 impl NodeProcess {
     /// Starts a process in a network namespace, or in that of this process. Its output is appended
-    /// to `log`.
+    /// to `log`. It is started from the thread of `spawner`, if there is one.
     ///
     /// *Requires*: a tokio runtime with I/O. It can be called from any of its threads.
-    pub async fn spawn(
-        name: &str,
-        start: &StartOptions,
-        namespace: impl Into<Option<BorrowedFd<'_>>>,
-        log: &Path,
-    ) -> Result<NodeProcess, ProcessError> {
-        NodeProcess::spawn_on(None, name, start, namespace.into(), log).await
-    }
-
-    /// Starts a process as [`NodeProcess::spawn`] does, from the thread of `spawner` if there is one.
     pub async fn spawn_on(
         spawner: Option<&Spawner>,
         name: &str,
@@ -188,13 +178,6 @@ impl NodeProcess {
         Killer(self.unreaped.as_ref().map_or_default(Arc::downgrade))
     }
 
-    /// Sends SIGTERM, and SIGKILL if the process has not ended after `deadline`. The wait status
-    /// shows which of them ended it. A paused process is continued first, so that it can handle the
-    /// signal.
-    pub async fn terminate(&mut self, deadline: Duration) -> Result<ExitEvidence, ProcessError> {
-        self.stop(Signal::SIGTERM, deadline).await
-    }
-
     /// Waits until the process ends.
     pub async fn wait(&mut self) -> Result<ExitEvidence, ProcessError> {
         if let Some(exit) = self.exit {
@@ -271,7 +254,6 @@ impl NodeProcess {
             .collect()
     }
 
-    /// Returns the process that was started as the server.
     fn server(&self) -> io::Result<Pid> {
         self.processes()?.first().copied().ok_or_else(|| io::ErrorKind::NotFound.into())
     }
@@ -297,7 +279,7 @@ impl NodeProcess {
     /// Returns how long the server was runnable but waited for a CPU.
     pub fn waited(&self) -> Result<Duration, ProcessError> {
         let waited = if self.is_contained {
-            let mut waits = self.waits.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut waits = locked(&self.waits);
             self.processes().map(|processes| waits.sample(&processes))
         } else {
             // The bundled store's main thread serves requests; its background threads are meant to wait.

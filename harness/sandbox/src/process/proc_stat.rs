@@ -53,7 +53,6 @@ pub(crate) fn listens(pid: Pid, port: u16) -> bool {
     })
 }
 
-/// Opens the directory of `pid` in `/proc`.
 pub(crate) fn process(pid: Pid) -> io::Result<Process> {
     Process::new_with_root(directory_of(pid)?).map_err(io_error)
 }
@@ -68,7 +67,6 @@ pub(crate) fn io_error(error: ProcError) -> io::Error {
     }
 }
 
-/// Returns the directory of `pid` in `/proc`.
 pub(crate) fn directory_of(pid: Pid) -> io::Result<PathBuf> {
     let ours = fs::read_link("/proc/self")?;
     if ours == Path::new(&getpid().to_string()) {

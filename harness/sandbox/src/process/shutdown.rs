@@ -30,7 +30,8 @@ pub struct WrappedShutdown {
 }
 
 impl NodeProcess {
-    /// Sends `signal`, and SIGKILL if the process has not ended after `deadline`.
+    /// Sends `signal`, and SIGKILL if the process has not ended after `deadline`. A paused process is continued,
+    /// so that it can handle the signal.
     pub async fn stop(
         &mut self,
         signal: Signal,

@@ -16,7 +16,6 @@ const PIDFD_THREAD: PidfdFlags = PidfdFlags::from_bits_retain(libc::O_EXCL as u3
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Thread {
-    /// Its directory in `/proc`.
     pub(crate) directory: PathBuf,
 }
 
@@ -62,7 +61,6 @@ impl Thread {
         Some(Thread { directory: Path::new("/proc").join(name) })
     }
 
-    /// Lists all threads of its process.
     pub(crate) fn group(&self) -> Vec<Thread> {
         let entries = fs::read_dir(self.directory.join("task")).into_iter().flatten().flatten();
         entries.map(|it| Thread { directory: Path::new("/proc").join(it.file_name()) }).collect()
@@ -110,7 +108,6 @@ impl Thread {
         None
     }
 
-    /// Reads up to `length` bytes of its memory.
     pub(crate) fn memory(&self, address: u64, length: usize) -> Option<Vec<u8>> {
         let mut bytes = vec![0; length];
         let count =

@@ -208,7 +208,7 @@ impl Pair {
     /// Cuts the power of both disks, and compares the files that are left.
     fn lose_power(&mut self, remains: Remains) -> Lost {
         self.real = None;
-        let lost = lose_power(&self.data(), remains, &mut self.rng).unwrap();
+        let lost = lose_power(&self.data(), remains, &mut self.rng).unwrap().total;
         let remains = match remains {
             Remains::Nothing => vfs::Remains { data: Data::Lost, names: Names::Lost },
             Remains::All => vfs::Remains { data: Data::Kept, names: Names::Kept },
@@ -407,7 +407,7 @@ fn a_disk_in_use_is_left_alone_and_one_without_a_ledger_refused() {
     let mut pair = Pair::new();
     pair.take(&Step::Create { name: 0, slot: 0 });
     let mut rng = ChaCha8Rng::seed_from_u64(1);
-    let mut lose = |data: &Path| lose_power(data, Remains::Nothing, &mut rng);
+    let mut lose = |data: &Path| lose_power(data, Remains::Nothing, &mut rng).map(|it| it.total);
     assert_eq!(lose(&pair.data()).unwrap_err().kind(), ErrorKind::WouldBlock);
     let second = FaultyDisk::open(&pair.data(), &pair.orders()).unwrap_err();
     assert_eq!(second.kind(), ErrorKind::WouldBlock);
@@ -431,7 +431,7 @@ fn a_write_is_torn_at_sectors() {
         pair.take(&Step::Write { slot: 0, bytes: vec![2; 1600], offset: 200 });
         pair.real = None;
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let lost = lose_power(&pair.data(), Remains::Some, &mut rng).unwrap();
+        let lost = lose_power(&pair.data(), Remains::Some, &mut rng).unwrap().total;
         let bytes = fs::read(pair.data().join("0")).unwrap();
         let sectors = [200..512, 512..1024, 1024..1536, 1536..1800];
         let mut expected = vec![1; 2000];

@@ -3,10 +3,12 @@
 use std::collections::HashMap;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use fuser::FileHandle;
 use nix::errno::Errno;
+
+use crate::mutex::locked;
 
 pub(super) struct Handles<T> {
     open: Mutex<HashMap<u64, Arc<T>>>,
@@ -25,18 +27,14 @@ impl<T> Handles<T> {
     }
 
     pub(super) fn set(&self, handle: FileHandle, value: Arc<T>) {
-        self.open().insert(handle.0, value);
+        locked(&self.open).insert(handle.0, value);
     }
 
     pub(super) fn get(&self, handle: FileHandle) -> io::Result<Arc<T>> {
-        Ok(Arc::clone(self.open().get(&handle.0).ok_or(Errno::EBADF)?))
+        Ok(Arc::clone(locked(&self.open).get(&handle.0).ok_or(Errno::EBADF)?))
     }
 
     pub(super) fn remove(&self, handle: FileHandle) {
-        self.open().remove(&handle.0);
-    }
-
-    fn open(&self) -> MutexGuard<'_, HashMap<u64, Arc<T>>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+        locked(&self.open).remove(&handle.0);
     }
 }

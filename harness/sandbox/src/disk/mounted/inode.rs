@@ -10,7 +10,6 @@ use fuser::{FileAttr, FileType, INodeNo};
 use super::names::Id;
 use super::xattrs::Xattrs;
 
-/// A file, a directory, or anything else that has a name.
 #[derive(Debug)]
 pub(super) struct Inode {
     pub(super) kind: FileType,
@@ -18,7 +17,6 @@ pub(super) struct Inode {
     pub(super) owner: (u32, u32),
     /// When it was made or last touched. Files know better themselves.
     pub(super) touched: SystemTime,
-    /// Where a symbolic link leads.
     pub(super) target: OsString,
     pub(super) xattrs: Xattrs,
     /// An fsync commits the journal for changes with numbers below this one.
@@ -44,7 +42,6 @@ impl Inode {
         }
     }
 
-    /// Returns that of a file of the system.
     pub(super) fn of(metadata: &Metadata) -> Inode {
         let kind = FileType::from_std(metadata.file_type()).unwrap_or(FileType::RegularFile);
         Inode {

@@ -199,7 +199,6 @@ impl MountedDisk {
         }
     }
 
-    /// Makes the kernel drop its cached pages and names.
     fn drop_caches(&self) {
         let Some(session) = &self.session else { return };
         self.drop_pages();

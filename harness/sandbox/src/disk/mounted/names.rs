@@ -11,7 +11,6 @@ use itertools::Itertools as _;
 /// Number of a file or directory. It is never used again.
 pub(in crate::disk) type Id = u64;
 
-/// A name in a directory.
 pub(in crate::disk) type Place = (Id, OsString);
 
 /// Names that change together: each refers to another file, or to none, afterwards.
@@ -43,13 +42,11 @@ impl Names {
         self.places(id).map(|(directory, _)| *directory)
     }
 
-    /// Returns each name of `id`.
     pub(super) fn places(&self, id: Id) -> impl Iterator<Item = &Place> {
         let range = (id, Place::default())..(id + 1, Place::default());
         self.places.range(range).map(|(_, place)| place)
     }
 
-    /// Returns how many names `id` has.
     pub(super) fn links(&self, id: Id) -> usize {
         self.parents(id).count()
     }
@@ -75,7 +72,6 @@ impl Names {
         count
     }
 
-    /// Returns the numbers of the changes that are not durable.
     pub(super) fn pending(&self) -> impl Iterator<Item = u64> {
         self.pending.iter().map(|(number, _)| *number)
     }

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
 
 use super::call::{Call, Counter};
 use crate::disk::{Breakpoint, FilePattern};
+use crate::mutex::locked;
 use crate::network::silence::Silence;
 use crate::process::Killer;
 
@@ -36,7 +37,6 @@ struct State {
     /// By the number of their fault.
     armed: BTreeMap<u64, Armed>,
     server: Killer,
-    /// Whether a breakpoint has killed `server`.
     is_killed: bool,
     kills: u64,
 }
@@ -105,13 +105,9 @@ impl State {
 }
 
 impl Observer {
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Returns the number of matching operations since the first call with this pattern.
     pub fn count(&self, pattern: FilePattern) -> io::Result<u64> {
-        let counters = &mut self.state().counters;
+        let counters = &mut locked(&self.state).counters;
         if let Some(counter) = counters.iter().find(|it| it.pattern == pattern) {
             return Ok(counter.count);
         }
@@ -121,12 +117,12 @@ impl Observer {
 
     /// Returns the distinct shapes of all operations, one per line.
     pub fn shapes(&self) -> String {
-        self.state().shapes.keys().flat_map(|shape| [shape.as_str(), "\n"]).collect()
+        locked(&self.state).shapes.keys().flat_map(|shape| [shape.as_str(), "\n"]).collect()
     }
 
     /// Sets the server that uses the disk from now on.
     pub fn attach(&self, server: Killer) {
-        let mut state = self.state();
+        let mut state = locked(&self.state);
         (state.server, state.is_killed) = (server, false);
     }
 
@@ -138,7 +134,7 @@ impl Observer {
         silence: Option<Arc<Silence>>,
     ) -> io::Result<()> {
         let counter = Counter::new(breakpoint.pattern.clone())?;
-        self.state().armed.insert(
+        locked(&self.state).armed.insert(
             fault,
             Armed { breakpoint, silence, counter, weight: 0, trace: Trace::default() },
         );
@@ -147,7 +143,7 @@ impl Observer {
 
     /// Removes a breakpoint, and returns its trace.
     pub fn disarm(&self, fault: u64, only_if_hit: bool) -> Option<Trace> {
-        let armed = &mut self.state().armed;
+        let armed = &mut locked(&self.state).armed;
         if only_if_hit && armed.get(&fault)?.trace.hit.is_none() {
             return None;
         }
@@ -156,12 +152,12 @@ impl Observer {
 
     /// Returns how many servers were killed at a breakpoint.
     pub fn kills(&self) -> u64 {
-        self.state().kills
+        locked(&self.state).kills
     }
 
     /// Records `call`. *Errors*: `EIO` if it must not be carried out, because the server was killed.
     pub(super) fn admit(&self, call: &Call) -> io::Result<()> {
-        let mut state = self.state();
+        let mut state = locked(&self.state);
         let server = state.server.clone();
         // Between two servers, only the harness changes files.
         if server.is_reaped() {
@@ -174,7 +170,7 @@ impl Observer {
             if !hold.is_zero() {
                 drop(state);
                 std::thread::sleep(hold);
-                state = self.state();
+                state = locked(&self.state);
             }
             state.kill(&server, fault, call);
         }

@@ -9,7 +9,6 @@ use fuser::{Errno, FileAttr, Generation, ReplyEmpty, ReplyEntry, ReplyXattr};
 pub(super) const FOR_LONG: Duration = Duration::from_hours(24);
 pub(super) const FIRST: Generation = Generation(0);
 
-/// Sends a result of the tree.
 macro_rules! answer {
     ($reply:ident, $result:expr, $value:pat => $sent:expr) => {
         match $result {

@@ -13,7 +13,7 @@ use std::fs::{self, FileTimes};
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::SystemTime;
 
 use fuser::{FileAttr, FileType, RenameFlags};
@@ -31,6 +31,7 @@ use super::inode::{Inode, rights};
 use super::limits;
 use super::names::{Change, Id, Names};
 use super::xattrs::Xattrs;
+use crate::mutex::locked;
 
 pub(in crate::disk) const ROOT: Id = 1;
 /// The longest name that Linux file systems take. FUSE itself takes longer ones.
@@ -39,12 +40,10 @@ const NAME_BYTES_MAX: usize = 255;
 /// A file whose name begins with this is created without a name, as by `O_TMPFILE`.
 pub(super) const PLACEHOLDER: &str = ".schism-tmpfile-";
 
-/// The entries of a directory.
 pub(super) type Listing = Vec<(Id, FileType, OsString)>;
 
 /// Changes of files, in memory.
 type Book = Mutex<UnsyncedChanges>;
-/// An open file.
 pub(super) type Open = FaultyFile<Book>;
 
 impl Changes for Book {
@@ -63,17 +62,12 @@ impl Changes for Book {
     }
 }
 
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 #[derive(Debug, Default)]
 struct State {
     names: Names,
     inodes: BTreeMap<Id, Inode>,
     next: Id,
     open: BTreeMap<Id, Weak<Open>>,
-    /// Files whose names were removed.
     removed: BTreeSet<Id>,
     /// The journal is durable for changes with lower numbers.
     committed: u64,
@@ -83,10 +77,8 @@ struct State {
     anonymous: BTreeSet<Id>,
 }
 
-/// The files and directories of a mounted disk.
 #[derive(Debug)]
 pub(super) struct Tree {
-    /// Directory of the contents.
     contents: PathBuf,
     shared: Arc<Shared<Book>>,
     state: Mutex<State>,
@@ -146,12 +138,10 @@ impl Tree {
         self.attributes(id)
     }
 
-    /// Returns where the symbolic link `id` leads.
     pub(super) fn target(&self, id: Id) -> io::Result<OsString> {
         Ok(self.state().inodes.get(&id).ok_or(Errno::ENOENT)?.target.clone())
     }
 
-    /// Returns the names in a directory, with what they refer to.
     pub(super) fn list(&self, directory: Id) -> Listing {
         let state = self.state();
         let parent = state.names.parents(directory).next().unwrap_or(directory);
@@ -161,7 +151,6 @@ impl Tree {
         named.filter_map(entry).collect()
     }
 
-    /// Makes a new file, directory or link called `name`.
     pub(super) fn make(
         &self,
         (directory, name): (Id, &OsStr),
@@ -193,7 +182,6 @@ impl Tree {
         self.attributes(id)
     }
 
-    /// Gives `id` another name.
     pub(super) fn link(&self, id: Id, directory: Id, name: &OsStr) -> io::Result<FileAttr> {
         self.shared.faults.strike(Operation::Change)?;
         let mut state = self.state();

@@ -53,7 +53,6 @@ pub(super) struct Base {
 }
 
 impl Base {
-    /// Lists the bases of the recording in `directory`.
     pub(super) fn list(directory: &Path) -> io::Result<BTreeMap<Id, Arc<Base>>> {
         let mut bases = BTreeMap::new();
         let directory = directory.join(DIRECTORY);

@@ -30,7 +30,6 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// Identifies a thread that waits for the disk.
     pub(in crate::disk) fn identify(thread: u32) -> Caller {
         let found = Thread::find(thread);
         let registers = found.as_ref().and_then(Thread::registers);
@@ -55,7 +54,6 @@ impl Caller {
         CURRENT.set(Some(self));
     }
 
-    /// Notes that the current request is a synchronous write.
     pub(in crate::disk) fn mark_synchronous_write() {
         CURRENT.set(CURRENT.take().map(|it| Caller { is_synchronous_write: true, ..it }));
     }

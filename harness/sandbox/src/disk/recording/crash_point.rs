@@ -270,7 +270,6 @@ impl<'r> CrashPoint<'r> {
         self.make_durable(&is_durable)
     }
 
-    /// Applies the selected pending changes to the disk.
     fn make_durable(&mut self, is_selected: &[bool]) -> io::Result<()> {
         let mut unlinked = Vec::new();
         for (change, is_selected) in std::mem::take(&mut self.pending).into_iter().zip(is_selected)

@@ -70,7 +70,6 @@ pub struct Operation {
     effect: Effect,
 }
 
-/// What an operation does to the disk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Effect {
     /// Creates an inode without a name, or changes its attributes. No crash undoes this.

@@ -6,11 +6,12 @@
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::{Duration, SystemTime};
 
 use super::stacks::StackCollector;
 use super::{BYTES, Call, Caller, Effect, InitialData, OPERATIONS, Operation, StackRequest};
+use crate::mutex::locked;
 
 /// Each operation also counts with this size against the limit, because a replay keeps it in memory.
 const OPERATION_BYTES: u64 = 1024;
@@ -107,10 +108,6 @@ impl Recorder {
         Ok(Recorder { options, position, log: Mutex::new(log) })
     }
 
-    fn log(&self) -> MutexGuard<'_, Log> {
-        self.log.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Appends an operation, and returns its index. [`Recorder::mark`] reports any error.
     pub(in crate::disk) fn record(
         &self,
@@ -119,7 +116,7 @@ impl Recorder {
         mut effect: Effect,
         data: &[u8],
     ) -> usize {
-        let mut log = self.log();
+        let mut log = locked(&self.log);
         if let Effect::Write { source, .. } = &mut effect {
             *source = log.data_bytes;
         }
@@ -134,24 +131,23 @@ impl Recorder {
         log.count - 1
     }
 
-    /// Returns how long to delay the next fsync.
     pub(in crate::disk) fn next_fsync_delay(&self) -> Duration {
-        let is_early = self.log().fsyncs < EARLY_DELAYS_MAX;
+        let is_early = locked(&self.log).fsyncs < EARLY_DELAYS_MAX;
         if is_early || (self.position)() > 0 { self.options.fsync_delay } else { Duration::ZERO }
     }
 
     /// Counts an fsync, and returns whether it must fail.
     pub(in crate::disk) fn begin_fsync(&self, call: &Call) -> bool {
-        self.log().fsyncs += 1;
+        locked(&self.log).fsyncs += 1;
         let Some((shape, earlier)) = &self.options.failing_fsync else { return false };
-        let (mut log, is_match) = (self.log(), call.shape() == *shape);
+        let (mut log, is_match) = (locked(&self.log), call.shape() == *shape);
         log.matching_fsyncs += usize::from(is_match);
         is_match && log.matching_fsyncs == earlier + 1
     }
 
     /// *Errors*: the recording is incomplete; `FileTooLarge` if it has exceeded its limit.
     pub(in crate::disk) fn require_complete(&self) -> io::Result<()> {
-        self.log()
+        locked(&self.log)
             .error
             .as_ref()
             .map_or(Ok(()), |it| Err(io::Error::new(it.kind(), it.to_string())))
@@ -161,7 +157,7 @@ impl Recorder {
     pub(in crate::disk) fn mark(&self) -> io::Result<usize> {
         let point = self.record(0, None, Effect::Mark, &[]);
         self.require_complete()?;
-        let mut log = self.log();
+        let mut log = locked(&self.log);
         log.operations.flush()?;
         log.bytes.flush().map(|()| point)
     }

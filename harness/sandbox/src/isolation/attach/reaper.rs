@@ -116,7 +116,6 @@ fn kill_descendants() {
     }
 }
 
-/// The state of the terminal before the command.
 struct Terminal {
     foreground: rustix::process::Pid,
     modes: Termios,

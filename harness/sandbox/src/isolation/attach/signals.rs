@@ -14,7 +14,6 @@ pub(super) struct Signals {
     previous_mask: SigSet,
 }
 
-/// Why a wait has ended.
 pub(super) enum Wakeup {
     Readable,
     Signal {

@@ -15,7 +15,7 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::net::UnixStream;
 use std::ptr;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::sync::{Arc, Mutex, Once};
 
 use anyhow::{Context, Result, ensure};
 use nix::libc::{self, c_long};
@@ -27,6 +27,7 @@ use nix::unistd::{Pid, dup2_stderr, dup2_stdin, dup2_stdout};
 use super::injection::Tracee;
 use crate::isolation::sync_calls::{self, BlockedCall, Handler, Rule};
 use crate::isolation::warden::{fork_for_system_calls, fork_single_threaded};
+use crate::mutex::locked;
 use crate::process::proc_stat::directory_of;
 use crate::process::spawner::Spawner;
 
@@ -128,7 +129,7 @@ fn handle(mut call: BlockedCall) {
 
 fn execute_as(ids: NotedIds, thread: Pid, mut call: BlockedCall) {
     static TRACED: Mutex<BTreeSet<Pid>> = Mutex::new(BTreeSet::new());
-    let traced_threads = || TRACED.lock().unwrap_or_else(PoisonError::into_inner);
+    let traced_threads = || locked(&TRACED);
     if !traced_threads().insert(thread) {
         // A search of PATH has reached its next attempt, which the tracer of the failed one will see.
         return;

@@ -29,7 +29,6 @@ pub(crate) fn is_available(user: &User) -> bool {
         && fs::read_to_string("/proc/self/setgroups").is_ok_and(|it| it.trim() == "allow")
 }
 
-/// Creates a user namespace, and mounts it at `path`.
 pub(crate) fn create_namespace(path: &Path) -> Result<()> {
     File::create(path)?;
     with_namespace(identity_map, |namespace| Ok(bind(namespace, path)?))

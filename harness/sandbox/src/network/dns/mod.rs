@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -17,6 +17,7 @@ use rand::rngs::ChaCha8Rng;
 
 use super::fabric::within_network;
 use super::nftables::redirect_port;
+use crate::mutex::locked;
 use crate::process::Killer;
 pub(crate) use zone::Zone;
 
@@ -47,7 +48,6 @@ pub(crate) struct NameServer {
 }
 
 impl NameServer {
-    /// Serves `zone` to the container with this address and network namespace.
     pub(crate) fn start(
         container: Ipv4Addr,
         network: BorrowedFd<'_>,
@@ -66,7 +66,7 @@ impl NameServer {
     /// Lets all containers resolve this one until `process` ends.
     pub(crate) fn register(&self, process: Killer) {
         let start = ContainerStart { process, time: Instant::now() };
-        STARTS.lock().unwrap_or_else(PoisonError::into_inner).insert(self.container, start);
+        locked(&STARTS).insert(self.container, start);
     }
 }
 
@@ -84,7 +84,7 @@ fn bind() -> io::Result<(UdpSocket, TcpListener)> {
 }
 
 fn latest_start(address: Ipv4Addr) -> Option<ContainerStart> {
-    let start = STARTS.lock().unwrap_or_else(PoisonError::into_inner).get(&address).cloned();
+    let start = locked(&STARTS).get(&address).cloned();
     start.filter(|it| it.process.is_running())
 }
 
@@ -136,7 +136,7 @@ impl Responder {
             }
             true
         };
-        let mut random = self.random.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut random = locked(&self.random);
         self.zone.reply(query, bytes_max, &is_running, &mut random)
     }
 }

@@ -10,7 +10,6 @@
 //! a node's end is configured on a thread that moved there, with a small runtime of its own.
 
 use std::fs;
-use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, BorrowedFd};
 
@@ -91,7 +90,7 @@ struct Netlink {
 impl Netlink {
     fn open() -> Result<Self, FabricError> {
         let (connection, handle, _) =
-            rtnetlink::new_connection().map_err(|source| FabricError::Namespace { source })?;
+            rtnetlink::new_connection().map_err(FabricError::Namespace)?;
         Ok(Netlink { handle, carrier: tokio::spawn(connection).abort_handle() })
     }
 
@@ -236,7 +235,7 @@ impl Bridge {
             .build();
         self.netlink.add(cable, format!("create the veth pair to {address}")).await?;
         within_network(network, || set_up_node(interface, all))
-            .map_err(|source| FabricError::Namespace { source })??;
+            .map_err(FabricError::Namespace)??;
         let index = self.netlink.index(&name).await?;
         Ok(Attachment { port: Port(index), mac: mac(number), tap: index, outlet: index })
     }
@@ -255,14 +254,13 @@ fn bypass_netfilter() {
 
 /// Lets the processes of a sandbox without nodes connect to each other. *Requires* a thread without a runtime.
 pub fn enable_loopback() -> Result<(), FabricError> {
-    let runtime = small_runtime().map_err(|source| FabricError::Namespace { source })?;
-    runtime.block_on(async { Netlink::open()?.set_up("lo", None).await })
+    small_runtime()?.block_on(async { Netlink::open()?.set_up("lo", None).await })
 }
 
 /// Configures the node's end of a cable. *Requires* a thread in the node's namespace that ends
 /// soon.
 fn set_up_node(own: &Interface, all: &[Interface]) -> Result<(), FabricError> {
-    small_runtime().map_err(|source| FabricError::Namespace { source })?.block_on(async {
+    small_runtime()?.block_on(async {
         let netlink = Netlink::open()?;
         netlink.set_up("lo", None).await?;
         netlink.set_up("eth0", Some((own.address, own.prefix_bits))).await?;
@@ -278,8 +276,11 @@ fn set_up_node(own: &Interface, all: &[Interface]) -> Result<(), FabricError> {
     })
 }
 
-fn small_runtime() -> io::Result<tokio::runtime::Runtime> {
-    tokio::runtime::Builder::new_current_thread().enable_io().build()
+fn small_runtime() -> Result<tokio::runtime::Runtime, FabricError> {
+    tokio::runtime::Builder::new_current_thread()
+        .enable_io()
+        .build()
+        .map_err(FabricError::Namespace)
 }
 
 /// Creates a bridge and a cable in the namespace of this thread, to find out whether the kernel
@@ -288,8 +289,7 @@ fn small_runtime() -> io::Result<tokio::runtime::Runtime> {
 /// *Requires*: a temporary namespace.
 pub(crate) fn try_link_kinds() -> [Result<(), FabricError>; 2] {
     let attempt = |link: LinkMessage, what: &str| {
-        small_runtime()
-            .map_err(|source| FabricError::Namespace { source })?
+        small_runtime()?
             .block_on(async { Netlink::open()?.add(link, format!("make a {what}")).await })
     };
     [

@@ -97,7 +97,6 @@ impl Drop for Detour {
     }
 }
 
-/// The state of the detour's thread.
 #[derive(Debug)]
 pub(super) struct Carrier {
     began: Instant,
@@ -117,9 +116,7 @@ pub(super) struct Carrier {
     /// The copies made from the packets of one frame, each with the packet's index in the frame.
     passages: Vec<(usize, Passage)>,
     spare: Vec<Vec<u8>>,
-    /// Number of packets received so far.
     packets: u64,
-    /// The next value of `Waiting::turn`.
     turn: u64,
 }
 
@@ -195,7 +192,6 @@ impl Carrier {
         self.send_due();
     }
 
-    /// Returns the totals of each pair so far.
     pub(super) fn carried(&mut self) -> Vec<(Pair, LinkCounters)> {
         self.links.iter_mut().map(|link| (link.route.pair(), link.carried())).collect()
     }
@@ -208,7 +204,7 @@ impl Carrier {
         for Reverse(copies) in &mut waiting {
             if copies.link == place && copies.due > horizon && !copies.is_disowned {
                 copies.is_disowned = true;
-                link.disown(copies.copies());
+                link.disown(copies.copies);
             }
         }
         self.waiting = waiting.into();
@@ -217,7 +213,7 @@ impl Carrier {
     fn sever(&mut self, place: usize) {
         self.waiting.extend(self.parked.drain(..).map(Reverse));
         let on_link = self.waiting.iter().filter(|Reverse(it)| it.link == place && !it.is_disowned);
-        let copies = on_link.map(|Reverse(copies)| copies.copies()).sum();
+        let copies = on_link.map(|Reverse(copies)| copies.copies).sum();
         self.waiting.retain(|Reverse(copies)| copies.link != place);
         self.links[place].sever(copies);
     }
@@ -308,7 +304,8 @@ impl Carrier {
             waiting.push(Reverse(Waiting {
                 due: passage.due,
                 turn: *turn,
-                packets: *packets + first as u64..*packets + end as u64,
+                first_packet: *packets + first as u64,
+                copies: together.len(),
                 arrived: now,
                 link: place,
                 is_corrupt: passage.turned.is_some(),
@@ -320,7 +317,6 @@ impl Carrier {
         true
     }
 
-    /// Sends all packets that are due.
     fn send_due(&mut self) {
         let now = self.now();
         while let Some(Reverse(next)) = self.waiting.peek()
@@ -337,9 +333,10 @@ impl Carrier {
                 _ if due.is_disowned => {}
                 Ok(()) => {
                     let delay = self.began.elapsed().saturating_sub(due.arrived);
-                    link.depart(due.packets, delay, due.is_corrupt);
+                    let packets = due.first_packet..due.first_packet + due.copies as u64;
+                    link.depart(packets, delay, due.is_corrupt);
                 }
-                Err(_) => link.overflow(due.copies()),
+                Err(_) => link.overflow(due.copies),
             }
             if self.spare.len() < SPARE_MAX {
                 self.spare.push(due.bytes);

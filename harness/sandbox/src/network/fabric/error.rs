@@ -6,6 +6,8 @@ use std::net::Ipv4Addr;
 use nix::errno::Errno;
 use thiserror::Error;
 
+use crate::isolation::namespaces::errno_of;
+
 /// Why the network could not be built or changed. All of these are failures of the harness or the
 /// machine, never a result of the store.
 #[derive(Debug, Error)]
@@ -29,11 +31,8 @@ pub enum FabricError {
         source: rtnetlink::Error,
     },
     /// A network namespace could not be created or entered.
-    #[error("failed to create or enter a node's network namespace: {source}")]
-    Namespace {
-        /// Error of the kernel.
-        source: io::Error,
-    },
+    #[error("failed to create or enter a node's network namespace: {0}")]
+    Namespace(#[source] io::Error),
     /// The kernel refused a packet filter.
     #[error(
         "failed to {doing}: {source}\n  remedy: the kernel must offer nftables for bridges \
@@ -54,11 +53,8 @@ pub enum FabricError {
         address: Ipv4Addr,
     },
     /// A cut names a node that the network does not have.
-    #[error("failed to partition {node}: no such node in this network")]
-    NoSuchNode {
-        /// The unknown name.
-        node: String,
-    },
+    #[error("failed to partition {0}: no such node in this network")]
+    NoSuchNode(String),
     /// An impairment is invalid, or names a link that does not exist.
     #[error("failed to impair the link from {from} to {to}: {why}")]
     Impairment {
@@ -71,19 +67,13 @@ pub enum FabricError {
     },
     /// The detour for packets of impaired links could not be opened.
     #[error(
-        "failed to set up packet forwarding for impaired links: {source}\n  remedy: each \
+        "failed to set up packet forwarding for impaired links: {0}\n  remedy: each \
          directed pair of nodes takes a packet socket; `ulimit -n` says how many files may be open"
     )]
-    Detour {
-        /// Error of the kernel.
-        source: io::Error,
-    },
+    Detour(#[source] io::Error),
     /// Two nodes have the same name.
-    #[error("failed to build the network: two nodes are named {node}")]
-    NamedTwice {
-        /// The name.
-        node: String,
-    },
+    #[error("failed to build the network: two nodes are named {0}")]
+    NamedTwice(String),
     /// There are more nodes than one atomic cut can name.
     #[error(
         "failed to build the network: {asked} nodes requested, at most {most} can be partitioned at once"
@@ -107,17 +97,15 @@ fn in_words(error: &rtnetlink::Error) -> String {
 impl FabricError {
     /// Returns the kernel's error number, if the kernel refused.
     pub(crate) fn errno(&self) -> Errno {
-        let from = |error: &io::Error| error.raw_os_error().map(Errno::from_raw);
-        let errno = match self {
+        match self {
             FabricError::Link { source: rtnetlink::Error::NetlinkError(said), .. } => {
-                from(&said.to_io())
+                errno_of(&said.to_io())
             }
-            FabricError::Namespace { source }
+            FabricError::Namespace(source)
             | FabricError::Filter { source, .. }
-            | FabricError::Detour { source } => from(source),
-            _ => None,
-        };
-        errno.unwrap_or(Errno::UnknownErrno)
+            | FabricError::Detour(source) => errno_of(source),
+            _ => Errno::UnknownErrno,
+        }
     }
 }
 
@@ -139,7 +127,7 @@ mod tests {
 
     #[test]
     fn an_error_that_is_not_the_kernels_has_no_number() {
-        let unknown = FabricError::NoSuchNode { node: "n9".into() };
+        let unknown = FabricError::NoSuchNode("n9".into());
         assert_eq!(unknown.errno(), Errno::UnknownErrno);
     }
 }

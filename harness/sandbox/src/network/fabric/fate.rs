@@ -28,10 +28,8 @@ const UNDER_WAY_MAX: usize = 10_000;
 /// addressed to another host instead of being corrupt.
 const ETHERNET_BYTES: usize = 14;
 
-/// What happens to a packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// The packet is lost.
     Lost,
     /// The packet is dropped, because the queue is full.
     Refused,
@@ -59,7 +57,6 @@ pub(super) struct Line {
     under_way: usize,
 }
 
-/// Random numbers for one copy.
 #[derive(Debug)]
 struct Dice {
     jitter: f64,
@@ -118,7 +115,6 @@ impl Line {
         horizon
     }
 
-    /// Records that `copies` copies have left the link.
     pub(super) fn leave(&mut self, copies: usize) {
         self.under_way -= copies;
     }

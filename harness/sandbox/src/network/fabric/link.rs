@@ -47,12 +47,10 @@ pub struct LinkCounters {
     pub throttled: u64,
 }
 
-/// The sender and the receiver of a link.
 #[derive(Debug)]
 pub(super) struct Route {
     pub(super) from: Attachment,
     pub(super) to: Attachment,
-    /// Source of the link's random numbers.
     pub(super) random: ChaCha8Rng,
 }
 
@@ -140,7 +138,6 @@ impl Link {
         self.carried.cut += copies as u64;
     }
 
-    /// Returns the totals so far.
     pub(super) fn carried(&mut self) -> LinkCounters {
         self.carried.overflowed += self.tap.as_ref().map_or(0, Tap::missed);
         self.carried

@@ -82,15 +82,12 @@ use link::Route;
 pub const HARNESS_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 66, 0, 254);
 /// The name of that address in partitions.
 pub const CLIENTS: &str = "clients";
-/// Interval between two checks whether a link is up.
 const LOOK_AGAIN: Duration = Duration::from_millis(1);
 /// How long a new link may take until the first packet passes.
 const LINK_DEADLINE: Duration = Duration::from_secs(10);
 
-/// A directed link.
 type Pair = nftables::Pair<Port>;
 
-/// A node's connection to the network.
 #[derive(Debug)]
 struct Place {
     address: Ipv4Addr,
@@ -136,10 +133,10 @@ impl Fabric {
         let mut places = BTreeMap::new();
         for (number, interface) in (1u8..).zip(nodes) {
             let Interface { node, address, .. } = interface.clone();
-            let network = new_network().map_err(|source| FabricError::Namespace { source })?;
+            let network = new_network().map_err(FabricError::Namespace)?;
             let attachment = bridge.connect_node(number, interface, nodes, network.as_fd()).await?;
             if places.insert(node.clone(), Place { address, attachment, network }).is_some() {
-                return Err(FabricError::NamedTwice { node });
+                return Err(FabricError::NamedTwice(node));
             }
         }
         let endpoints = places.iter().map(|(name, place)| (name.clone(), place.attachment));
@@ -190,7 +187,7 @@ impl Fabric {
         work: impl FnOnce() -> T + Send,
     ) -> Result<T, FabricError> {
         let network = self.namespace(node);
-        within_network(network, work).map_err(|source| FabricError::Namespace { source })
+        within_network(network, work).map_err(FabricError::Namespace)
     }
 
     /// Replaces all cuts by those of `grudge` atomically: no packet sees a part of the change.
@@ -272,14 +269,13 @@ impl Fabric {
         if detours.is_empty() {
             return Ok(());
         }
-        let failed = |source| FabricError::Detour { source };
         let routes: Vec<_> = detours.iter().map(|(pair, it)| (self.route(*pair), *it)).collect();
         let detour = match self.detour.take() {
             Some(detour) => detour,
-            None => Detour::start(self.held.clone()).map_err(failed)?,
+            None => Detour::start(self.held.clone()).map_err(FabricError::Detour)?,
         };
         let detour = self.detour.insert(detour);
-        detour.ask(move |carrier| carrier.listen(routes)).map_err(failed)
+        detour.ask(move |carrier| carrier.listen(routes)).map_err(FabricError::Detour)
     }
 
     fn settle(&self) {
@@ -309,7 +305,7 @@ impl Fabric {
     fn addressed(&self, grudge: &Grudge) -> Result<Vec<Pair>, FabricError> {
         let find = |node: &str| {
             let port = self.attachment(node).map(|it| it.port);
-            port.ok_or_else(|| FabricError::NoSuchNode { node: node.into() })
+            port.ok_or_else(|| FabricError::NoSuchNode(node.into()))
         };
         let pairs = grudge.pairs();
         pairs.map(|(from, to)| Ok(Pair { from: find(from)?, to: find(to)? })).collect()
@@ -354,7 +350,6 @@ impl Fabric {
     }
 }
 
-/// Returns all directed pairs of different endpoints.
 fn pairs(endpoints: &[(String, Attachment)]) -> Vec<Pair> {
     let ports = || endpoints.iter().map(|(_, attachment)| attachment.port);
     let all = ports().flat_map(|from| ports().map(move |to| Pair { from, to }));

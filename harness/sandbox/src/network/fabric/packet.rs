@@ -47,7 +47,6 @@ pub(super) struct Frame<'a> {
 struct Superframe {
     /// Offset of the TCP or UDP header.
     transport: usize,
-    /// Offset of the payload.
     payload: usize,
     /// Payload bytes of each packet except the last.
     size: usize,
@@ -71,7 +70,6 @@ impl<'a> Frame<'a> {
         Some(Frame { offload, bytes, unfinished, superframe })
     }
 
-    /// Returns the number of packets in this frame.
     pub(super) fn packets(&self) -> usize {
         self.superframe.map_or(1, |cut| (self.bytes.len() - cut.payload).div_ceil(cut.size).max(1))
     }
@@ -81,7 +79,6 @@ impl<'a> Frame<'a> {
         self.superframe.map_or(self.bytes.len(), |cut| cut.payload + self.share(cut, packet).len())
     }
 
-    /// Returns whether adjacent packets can be written as one superframe.
     pub(super) fn can_join(&self) -> bool {
         self.unfinished.is_some() && self.superframe.is_some() && self.bytes[IP_PROTOCOL] == TCP
     }

@@ -25,7 +25,6 @@ use crate::network::nftables::Port;
 
 /// Receive buffer of a tap, for a reader that is late. Without privileges the kernel grants less.
 const BUFFER_BYTES: usize = 16 << 20;
-/// Largest number of threads that close sockets.
 const CLOSERS_MAX: usize = 16;
 
 /// Receives the packets of one directed pair.

@@ -9,7 +9,6 @@ use netlink_packet_netfilter::nftables::{
 use super::TABLE;
 use super::set::Set;
 
-/// The chain for packets between nodes.
 pub(super) const CHAIN: &str = "cuts";
 pub(super) const ACCEPT: u32 = 1;
 pub(super) const DROP: u32 = 0;
@@ -31,13 +30,11 @@ pub(super) fn chain(name: &str, hook: InetHookNumber) -> NfTablesMessage {
     NfTablesMessage::NewChain(ChainMessage { attributes })
 }
 
-/// Returns the message that deletes a chain with its rules.
 pub(super) fn delete_chain(name: &str) -> NfTablesMessage {
     let attributes = vec![ChainAttribute::Table(TABLE.into()), ChainAttribute::Name(name.into())];
     NfTablesMessage::DeleteChain(ChainMessage { attributes })
 }
 
-/// Returns the message that adds a rule to the chain.
 pub(super) fn add(chain: &str, rule: Vec<Expressions>) -> NfTablesMessage {
     let expressions = rule.into_iter().map(Into::into).collect();
     let attributes = vec![

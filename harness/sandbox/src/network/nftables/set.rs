@@ -46,7 +46,6 @@ const ELEMENT_EXPRESSION: u16 = 7;
 const EXPRESSION_DATA: u16 = 2;
 const COUNTER_PACKETS: u16 = 2;
 
-/// The sets of the filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Set {
     /// Pairs whose packets are dropped and counted.
@@ -76,7 +75,6 @@ impl Set {
         name.to_owned()
     }
 
-    /// Returns the message that creates the empty set.
     pub(super) fn make(self) -> NfTablesMessage {
         let mut attributes = vec![
             SetAttribute::Table(TABLE.into()),
@@ -100,7 +98,6 @@ impl Set {
         NfTablesMessage::NewSet(SetMessage { attributes })
     }
 
-    /// Returns the message that adds pairs.
     pub(super) fn add<E: End>(self, pairs: &[Pair<E>]) -> NfTablesMessage {
         let element = |pair: &Pair<E>| {
             let key = DataAttribute::Value(pair.bytes());
@@ -121,7 +118,6 @@ impl Set {
         NfTablesMessage::DeleteSet(SetMessage { attributes })
     }
 
-    /// Returns the request for all pairs.
     pub(super) fn list(self) -> NfTablesMessage {
         NfTablesMessage::GetSetElement(SetElementMessage { attributes: self.place() })
     }

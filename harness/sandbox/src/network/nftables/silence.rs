@@ -27,11 +27,9 @@ const TABLE: &str = "schism-silence";
 const CHAIN: &str = "output";
 const ARP_OUTPUT: InetHookNumber = InetHookNumber::Other(1);
 
-/// The tables in one network namespace.
 #[derive(Debug)]
 pub(in crate::network) struct SilenceFilter {
     netfilter: Netfilter,
-    /// The families that have the table.
     installed: Vec<NetfilterProtoFamily>,
 }
 

@@ -18,7 +18,7 @@
 //! Source: RFC 6298, §5; the first timeout is the shortest one of Linux.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use rand::RngExt;
@@ -28,6 +28,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::RelayError;
 use super::gates::Pair;
+use crate::mutex::locked;
 use crate::network::fabric::LinkCounters;
 use crate::network::impairment::Impairment;
 
@@ -43,7 +44,7 @@ const LOSSES_MAX: u32 = 15;
 pub fn ensure_supported(how: &Impairment) -> Result<(), RelayError> {
     let parts = [(how.duplicate, "duplicate"), (how.reorder, "reorder"), (how.corrupt, "corrupt")];
     match parts.into_iter().find(|(share, _)| *share > 0.0) {
-        Some((_, part)) => Err(RelayError::Unseen { part }),
+        Some((_, part)) => Err(RelayError::Unseen(part)),
         None => Ok(()),
     }
 }
@@ -82,10 +83,6 @@ struct BadLink {
 }
 
 impl BadLinks {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Pair, BadLink>> {
-        self.links.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Replaces all impairments. A link that was never impaired before gets its random numbers from
     /// `random`.
     pub(super) fn set(
@@ -93,7 +90,7 @@ impl BadLinks {
         mut impairments: BTreeMap<Pair, Impairment>,
         random: impl Fn(Pair) -> ChaCha8Rng,
     ) {
-        let mut links = self.lock();
+        let mut links = locked(&self.links);
         for (pair, link) in &mut *links {
             link.impair(impairments.remove(pair).unwrap_or_default());
         }
@@ -103,11 +100,10 @@ impl BadLinks {
         self.changed.notify_waiters();
     }
 
-    /// Waits until a chunk is due.
     pub(super) async fn wait(&self, link: Pair, mut passage: Passage) {
         loop {
             let changed = self.changed.notified();
-            if let Some(link) = self.lock().get_mut(&link) {
+            if let Some(link) = locked(&self.links).get_mut(&link) {
                 link.revise(&mut passage);
             }
             tokio::select! {
@@ -119,22 +115,21 @@ impl BadLinks {
 
     /// Records a chunk of `bytes` bytes on a link. Returns `None` if the link is not impaired.
     pub(super) fn enter(&self, link: Pair, bytes: usize) -> Option<Passage> {
-        let mut links = self.lock();
+        let mut links = locked(&self.links);
         let link = links.get_mut(&link).filter(|link| link.how != Impairment::default())?;
         Some(link.enter(Instant::now(), bytes))
     }
 
     /// Records that a chunk has arrived, with the measured delay.
     pub(super) fn leave(&self, link: Pair, passage: Passage) {
-        if let Some(link) = self.lock().get_mut(&link) {
+        if let Some(link) = locked(&self.links).get_mut(&link) {
             link.carried.delivered += passage.packets;
             link.carried.delay_us += passage.came.elapsed().as_micros() as u64 * passage.packets;
         }
     }
 
-    /// Returns what links have carried while they were impaired.
     pub(super) fn carried(&self) -> BTreeMap<Pair, LinkCounters> {
-        self.lock().iter().map(|(pair, link)| (*pair, link.carried)).collect()
+        locked(&self.links).iter().map(|(pair, link)| (*pair, link.carried)).collect()
     }
 }
 

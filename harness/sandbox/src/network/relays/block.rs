@@ -19,7 +19,6 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 
 use super::gates::Pair;
 
-/// Number of blocks that are tried.
 const ATTEMPTS: u32 = 64;
 /// Below the ports that systems use for outgoing connections, and above those of well-known
 /// services.
@@ -31,7 +30,6 @@ const STRIDE: u16 = 100;
 /// keeps its block.
 const CLAIM: u8 = 254;
 
-/// The addresses of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Block {
     network: [u8; 2],
@@ -47,7 +45,6 @@ pub(super) struct Claimed {
 }
 
 impl Block {
-    /// Returns the block for this attempt of this process.
     fn candidate(process: u32, attempt: u32) -> Block {
         let [.., high, low] = process.wrapping_add(attempt).to_be_bytes();
         // 127.0.x.x is avoided, because most other programs use it.
@@ -87,12 +84,10 @@ impl Block {
         Ipv4Addr::new(127, high, low, host)
     }
 
-    /// Returns the address where a node listens for clients.
     pub(super) fn client(self, node: u8) -> SocketAddr {
         (self.address(node), self.port).into()
     }
 
-    /// Returns the address where a node listens for other nodes.
     pub(super) fn peer(self, node: u8) -> SocketAddr {
         (self.address(node), self.port + 1).into()
     }

@@ -109,7 +109,6 @@ impl Way<'_> {
         }
     }
 
-    /// Reads data until the end of the connection.
     async fn take(self, mut from: ReadHalf<'_>, under_way: Sender<Chunk>) {
         let mut bytes = vec![0; CHUNK_BYTES];
         while let Ok(length @ 1..) = from.read(&mut bytes).await {

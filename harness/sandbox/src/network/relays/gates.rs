@@ -5,9 +5,11 @@
 //! ([`Gates::pass`]), so that no byte passes a closed gate.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use tokio::sync::watch;
+
+use crate::mutex::locked;
 
 /// A link: a directed pair of nodes, by their numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,13 +19,11 @@ pub(super) struct Pair {
 }
 
 impl Pair {
-    /// Returns the opposite direction.
     pub(super) fn back(self) -> Pair {
         Pair { from: self.to, to: self.from }
     }
 }
 
-/// The gates of all links.
 #[derive(Debug, Default)]
 pub(super) struct Gates {
     /// The closed gates. Relays that hold something back subscribe to changes.
@@ -37,9 +37,8 @@ impl Gates {
         self.shut.send_replace(links);
     }
 
-    /// Returns how often each link has held something back.
     pub(super) fn held(&self) -> BTreeMap<Pair, u64> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        locked(&self.held).clone()
     }
 
     /// Calls `send` if the link is open, with a lock that keeps gates from changing meanwhile.
@@ -49,17 +48,14 @@ impl Gates {
         if shut.contains(&link) { None } else { Some(send()) }
     }
 
-    /// Returns whether the link is cut.
     pub(super) fn is_shut(&self, link: Pair) -> bool {
         self.shut.borrow().contains(&link)
     }
 
-    /// Records that the link holds something back.
     pub(super) fn count(&self, link: Pair) {
-        *self.held.lock().unwrap_or_else(PoisonError::into_inner).entry(link).or_default() += 1;
+        *locked(&self.held).entry(link).or_default() += 1;
     }
 
-    /// Waits until the link is open.
     pub(super) async fn opened(&self, link: Pair) {
         let mut shut = self.shut.subscribe();
         // This fails only if the sender is dropped, and `self` owns it.

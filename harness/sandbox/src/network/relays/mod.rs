@@ -71,13 +71,10 @@ const FILES_BESIDE: usize = 300;
 pub enum RelayError {
     /// There are no free addresses on loopback.
     #[error(
-        "failed to find free addresses on loopback (127.0.0.0/8): {source}\n  remedy: `schism \
+        "failed to find free addresses on loopback (127.0.0.0/8): {0}\n  remedy: `schism \
          doctor` checks whether there are any"
     )]
-    Addresses {
-        /// Error of the last attempt.
-        source: io::Error,
-    },
+    Addresses(#[source] io::Error),
     /// The relays need more open files than this process may have.
     #[error(
         "failed to open relays between {nodes} nodes: they take {needed} open files, and {allowed} are \
@@ -92,29 +89,19 @@ pub enum RelayError {
         allowed: usize,
     },
     /// The thread of the relays could not be started.
-    #[error("failed to start the relays between the nodes: {source}")]
-    Thread {
-        /// Error of the system.
-        source: io::Error,
-    },
+    #[error("failed to start the relays between the nodes: {0}")]
+    Thread(#[source] io::Error),
     /// A cut or an impairment names a node that the network does not have.
-    #[error("failed to change the links of {node}: no such node in this network")]
-    NoSuchNode {
-        /// The unknown name.
-        node: String,
-    },
+    #[error("failed to change the links of {0}: no such node in this network")]
+    NoSuchNode(String),
     /// An impairment that has no effect on streams of bytes.
     #[error(
-        "failed to impair links: relays carry bytes, and cannot {part} packets\n  remedy: leave \
-         `{part}` out, or run in namespaces (`schism doctor` says what they need)"
+        "failed to impair links: relays carry bytes, and cannot {0} packets\n  remedy: leave \
+         `{0}` out, or run in namespaces (`schism doctor` says what they need)"
     )]
-    Unseen {
-        /// Name of the impairment's parameter.
-        part: &'static str,
-    },
+    Unseen(&'static str),
 }
 
-/// The cuts and impairments in force.
 #[derive(Debug, Default)]
 struct Links {
     gates: Gates,
@@ -148,11 +135,10 @@ impl Relays {
         let numbers: BTreeMap<String, u8> = nodes.iter().cloned().zip(1..).collect();
         assert_eq!(numbers.len(), nodes.len(), "node names must be unique: {nodes:?}");
         require_files(nodes.len(), files_allowed())?;
-        let claimed = Block::claim(nodes.len() as u8);
         let Claimed { block, doors, claim } =
-            claimed.map_err(|source| RelayError::Addresses { source })?;
+            Block::claim(nodes.len() as u8).map_err(RelayError::Addresses)?;
         let links = Arc::new(Links::default());
-        let life = start(block, doors, &links).map_err(|source| RelayError::Thread { source })?;
+        let life = start(block, doors, &links).map_err(RelayError::Thread)?;
         Ok(Relays { numbers, block, seed, links, life: Some(life), _claim: claim })
     }
 
@@ -207,7 +193,7 @@ impl Relays {
     fn pair(&self, from: &str, to: &str) -> Result<Pair, RelayError> {
         let find = |node: &str| {
             let number = self.numbers.get(node).copied();
-            number.ok_or_else(|| RelayError::NoSuchNode { node: node.to_owned() })
+            number.ok_or_else(|| RelayError::NoSuchNode(node.to_owned()))
         };
         Ok(Pair { from: find(from)?, to: find(to)? })
     }
@@ -280,7 +266,6 @@ fn start(
     Ok((end, thread))
 }
 
-/// Accepts the connections of one door.
 async fn attend(door: tokio::net::TcpListener, target: SocketAddr, link: Pair, links: Arc<Links>) {
     loop {
         match door.accept().await {

@@ -14,10 +14,11 @@ mod sockets;
 
 use std::io;
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use super::fabric::within_network;
 use super::nftables::SilenceFilter;
+use crate::mutex::locked;
 
 /// The switch for the network namespace of one node. It can be used from any thread.
 #[derive(Debug)]
@@ -35,7 +36,7 @@ impl Silence {
 
     /// Silences the node, unless it is silent already.
     pub fn begin(&self) -> io::Result<()> {
-        self.filter().install()
+        locked(&self.filter).install()
     }
 
     /// Makes the kernel forget the node's TCP connections. *Requires* a silent node whose processes have ended.
@@ -47,15 +48,11 @@ impl Silence {
 
     /// Lets a silent node send again.
     pub fn end(&self) -> io::Result<()> {
-        let mut filter = self.filter();
+        let mut filter = locked(&self.filter);
         if filter.is_installed() {
             // Sockets of an io_uring outlive their process for a moment. A failure was reported by the first call.
             let _ = self.discard_connections();
         }
         filter.remove()
-    }
-
-    fn filter(&self) -> MutexGuard<'_, SilenceFilter> {
-        self.filter.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

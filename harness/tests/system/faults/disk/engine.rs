@@ -15,7 +15,7 @@ use plan::fault::{Decay, Point};
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use sandbox::disk::{
-    DiskFaultCounts, DiskFaultSettings, FaultyDisk, Lost, Remains, damage, lose_power,
+    DiskFaultCounts, DiskFaultSettings, FaultyDisk, Lost, Remains, corrupt, lose_power,
 };
 use store::Sync;
 use store::storage::engine::{Batch, Engine};
@@ -124,7 +124,7 @@ fn an_engine_that_syncs_always_keeps_what_it_acknowledged_through_any_power_loss
         // If no writes are wanted, the writer is killed while it starts.
         acknowledged = write_and_kill(scratch.path(), "always", round * 37 % 101).or(acknowledged);
         let remains = [Remains::Nothing, Remains::Some, Remains::All][round % 3];
-        lost.push(lose_power(&scratch.path().join("data"), remains, &mut rng).unwrap());
+        lost.push(lose_power(&scratch.path().join("data"), remains, &mut rng).unwrap().total);
         let latest = latest(&engine(scratch.path(), "always"));
         assert!(latest >= acknowledged, "round {round}: {latest:?} is left of {acknowledged:?}");
     }
@@ -167,7 +167,7 @@ fn an_engine_that_syncs_late_loses_its_last_writes_and_none_before_them() {
     for round in 0..12 {
         let acknowledged = write_and_kill(scratch.path(), "60m", 50 + round * 37 % 101);
         let remains = if round % 2 == 0 { Remains::Nothing } else { Remains::Some };
-        let lost = lose_power(&scratch.path().join("data"), remains, &mut rng).unwrap();
+        let lost = lose_power(&scratch.path().join("data"), remains, &mut rng).unwrap().total;
         let latest = latest(&engine(scratch.path(), "60m"));
         if latest < acknowledged {
             assert!(lost.bytes > 0, "round {round}: {lost:?}");
@@ -187,7 +187,11 @@ fn what_is_damaged_in_a_table_is_found_and_not_served() {
         written.close().unwrap();
         drop(written);
         let mut rng = ChaCha8Rng::seed_from_u64(3);
-        let damage = damage(&scratch.path().join("data"), "table", decay, &mut rng).unwrap();
+        let data = scratch.path().join("data");
+        let is_table = |path: &std::path::Path| {
+            path.file_name().unwrap().to_string_lossy().starts_with("table")
+        };
+        let damage = corrupt(&data, &data, &is_table, decay.into(), &mut rng).unwrap();
         let engine = engine(scratch.path(), "never");
         let mut refused = 0;
         for number in 0..1000 {

@@ -12,7 +12,7 @@ use plan::fault::Decay;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use resp::Reply;
-use sandbox::disk::{DiskFaultCounts, DiskFaultSettings, Lost, Remains, damage, lose_power};
+use sandbox::disk::{DiskFaultCounts, DiskFaultSettings, Lost, Remains, corrupt, lose_power};
 use tokio::runtime::{Builder, Runtime};
 use workloads::RequestError;
 use workloads::connection::Connection;
@@ -111,7 +111,7 @@ impl Node {
 
     fn lose_power(&mut self) -> Lost {
         self.kill();
-        lose_power(&self.data(), Remains::Nothing, &mut ChaCha8Rng::seed_from_u64(1)).unwrap()
+        lose_power(&self.data(), Remains::Nothing, &mut ChaCha8Rng::seed_from_u64(1)).unwrap().total
     }
 
     fn ask(&mut self, request: &[&str]) -> Result<Reply, RequestError> {
@@ -217,7 +217,8 @@ fn a_bit_turned_at_rest_is_found_and_not_served() {
     let mut refused = 0;
     for seed in 0..6 {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let damage = damage(&node.data(), "", Decay::BitFlip, &mut rng).unwrap();
+        let data = node.data();
+        let damage = corrupt(&data, &data, &|_| true, Decay::BitFlip.into(), &mut rng).unwrap();
         node.spawn();
         if node.serves() {
             // Only damage to the last record looks like a torn write, and is accepted by the node.

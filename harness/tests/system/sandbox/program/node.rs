@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use cluster::network::fabric::Fabric;
+use nix::sys::signal::{SigSet, Signal};
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 use sandbox::process::{NodeProcess, StartOptions};
@@ -32,13 +33,15 @@ pub(crate) async fn process() -> Result<()> {
     say("restarted", start_echo(&fabric, "n1").await?.is_running()?)?;
     let mut polite = start_echo(&fabric, "n2").await?;
     polite.pause().await?;
-    say("polite", polite.terminate(DEADLINE).await?)?;
+    say("polite", polite.stop(Signal::SIGTERM, DEADLINE).await?)?;
     let mut stubborn = start(&fabric, "n2", &["stubborn"]).await?;
     await_log("n2", "will not go").await?;
-    say("stubborn", stubborn.terminate(Duration::from_millis(100)).await?)?;
+    say("stubborn", stubborn.stop(Signal::SIGTERM, Duration::from_millis(100)).await?)?;
     let missing =
         StartOptions { program: "/nonexistent/program".into(), ..StartOptions::default() };
-    let failed = NodeProcess::spawn("n1", &missing, fabric.namespace("n1"), &log_of("n1")).await;
+    let failed =
+        NodeProcess::spawn_on(None, "n1", &missing, Some(fabric.namespace("n1")), &log_of("n1"))
+            .await;
     say("missing", failed.err().map_or_default(|e| e.to_string()))
 }
 
@@ -72,7 +75,6 @@ pub(crate) fn echo(address: SocketAddr) -> Result<()> {
 
 /// The program of a node that ignores SIGTERM.
 pub(crate) fn stubborn() -> Result<()> {
-    use nix::sys::signal::{SigSet, Signal};
     SigSet::from(Signal::SIGTERM).thread_block()?;
     writeln!(io::stdout(), "will not go")?;
     loop {
@@ -84,7 +86,8 @@ async fn start(fabric: &Fabric, node: &str, args: &[&str]) -> Result<NodeProcess
     let arguments = args.iter().map(ToString::to_string).collect();
     let start =
         StartOptions { program: std::env::current_exe()?, arguments, ..StartOptions::default() };
-    Ok(NodeProcess::spawn(node, &start, fabric.namespace(node), &log_of(node)).await?)
+    Ok(NodeProcess::spawn_on(None, node, &start, Some(fabric.namespace(node)), &log_of(node))
+        .await?)
 }
 
 pub(crate) async fn start_echo(fabric: &Fabric, node: &str) -> Result<NodeProcess> {

@@ -3,13 +3,14 @@
 //! On a loaded machine they may get no CPU within a fixed delay. So before and after the delay, the hold also waits
 //! until they have blocked. A budget bounds the cost of threads that never do.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use nix::unistd::getpid;
 
 use super::Tree;
+use crate::mutex::locked;
 use crate::process::thread::Thread;
 use crate::process::tree::below;
 
@@ -30,10 +31,6 @@ impl Hold {
         Hold { created: Instant::now(), spent: Mutex::default() }
     }
 
-    fn spent(&self) -> MutexGuard<'_, Duration> {
-        self.spent.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn wait(&self, caller: &Thread, delay: Duration, tree: &Tree) {
         if delay.is_zero() {
             return;
@@ -46,13 +43,13 @@ impl Hold {
     }
 
     fn wait_until(&self, is_done: &dyn Fn() -> bool) {
-        let remaining = (BUDGET + self.created.elapsed() / 4).saturating_sub(*self.spent());
+        let remaining = (BUDGET + self.created.elapsed() / 4).saturating_sub(*locked(&self.spent));
         let timeout = WAIT_MAX.min(remaining / 8);
         let start = Instant::now();
         while start.elapsed() < timeout && !is_done() {
             sleep(POLL_INTERVAL);
         }
-        *self.spent() += start.elapsed();
+        *locked(&self.spent) += start.elapsed();
     }
 }
 

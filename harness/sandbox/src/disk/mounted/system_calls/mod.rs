@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use nix::libc;
@@ -37,6 +37,7 @@ use super::tree::{SyncScope, Tree};
 use crate::disk::recording::{Caller, Recorder};
 use crate::disk::survival::PAGE_BYTES;
 use crate::isolation::sync_calls::{self, BlockedCall, Rule};
+use crate::mutex::locked;
 use crate::process::thread::Thread;
 
 /// The calls that FUSE never sees.
@@ -50,7 +51,6 @@ const FILE_CALLS: &[Rule] = &[
 const FILE_SYNCS: [libc::c_long; 3] = [libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_msync];
 const OUTSIDE_FILES_MAX: usize = 10_000;
 
-/// Observes the system calls on one disk.
 pub(super) struct SystemCalls {
     tree: Arc<Tree>,
     mount: OnceLock<Mount>,
@@ -87,10 +87,6 @@ impl SystemCalls {
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Starts to use the mount at `data`, and returns the calls to intercept besides [`GLOBAL_SYNCS`].
     pub(super) fn attach(&self, data: &Path) -> io::Result<Vec<Rule>> {
         if !self.tree.observes_system_calls() {
@@ -111,7 +107,7 @@ impl SystemCalls {
     }
 
     pub(super) fn opened_outside(&self) -> BTreeSet<PathBuf> {
-        self.state().outside.clone()
+        locked(&self.state).outside.clone()
     }
 
     /// Stops using the mount, so that it is not busy.
@@ -123,7 +119,7 @@ impl SystemCalls {
 
     /// Handles an intercepted call. `sync_all` makes the whole disk durable.
     pub(super) fn handle(&self, call: &mut BlockedCall, sync_all: &dyn Fn()) {
-        self.state().expected.remove(&call.thread);
+        locked(&self.state).expected.remove(&call.thread);
         let is_global = matches!(call.number, libc::SYS_sync | libc::SYS_syncfs);
         // These never reach the machine's own disks.
         call.result = is_global.then_some(0);
@@ -171,7 +167,7 @@ impl SystemCalls {
             }
             libc::SYS_mmap => {
                 if let Ok(Some(inode)) = inode_of(fifth) {
-                    self.state().mapped.insert(inode);
+                    locked(&self.state).mapped.insert(inode);
                 }
             }
             _ => self.open(call, &thread, mount),
@@ -185,7 +181,7 @@ impl SystemCalls {
                 self.tree.note_limit(limits::REFUSED_TMPFILE);
             }
         } else if let Some(path) = open.absolute_path().filter(|it| !mount.contains(it)) {
-            let outside = &mut self.state().outside;
+            let outside = &mut locked(&self.state).outside;
             if outside.len() < OUTSIDE_FILES_MAX {
                 outside.insert(path);
             }
@@ -205,16 +201,16 @@ impl SystemCalls {
         for sync in &mut syncs {
             if !clean.contains(&sync.inode) && self.tree.is_open(sync.inode) {
                 sync.scope.start = None;
-            } else if self.state().written_back.contains(&sync.inode) {
+            } else if locked(&self.state).written_back.contains(&sync.inode) {
                 sync.scope.start = start(sync.inode);
             }
         }
-        self.state().expected.insert(call.thread, syncs);
+        locked(&self.state).expected.insert(call.thread, syncs);
         self.hold.wait(thread, self.delay(), &self.tree);
     }
 
     fn mapped_files(&self) -> Vec<Id> {
-        let mut state = self.state();
+        let mut state = locked(&self.state);
         state.mapped.retain(|it| self.tree.is_open(*it));
         state.mapped.iter().copied().collect()
     }
@@ -240,12 +236,12 @@ impl SystemCalls {
     }
 
     pub(super) fn note_writeback(&self, inode: Id) {
-        self.state().written_back.insert(inode);
+        locked(&self.state).written_back.insert(inode);
     }
 
     /// Notes one request of a synchronous write. The kernel sends an fsync after the last.
     pub(super) fn note_synchronous_write(&self, thread: u32, inode: Id, mut bytes: Range<u64>) {
-        let mut state = self.state();
+        let mut state = locked(&self.state);
         let expected = state.expected.entry(thread).or_default();
         let earlier = expected.pop().filter(|it| it.inode == inode && it.scope.start.is_none());
         if let Some(earlier) = earlier.and_then(|it| it.scope.range) {
@@ -263,7 +259,7 @@ impl SystemCalls {
         sync: &dyn Fn(SyncScope) -> io::Result<()>,
     ) -> io::Result<()> {
         let is_live = !self.tree.observes_system_calls();
-        let expected = self.state().expected.get_mut(&thread).and_then(|syncs| {
+        let expected = locked(&self.state).expected.get_mut(&thread).and_then(|syncs| {
             let index = syncs.iter().position(|it| it.inode == inode)?;
             Some(syncs.remove(index).scope)
         });
@@ -327,12 +323,10 @@ impl ExpectedSync {
     }
 }
 
-/// Widens `bytes` to whole pages.
 fn pages(bytes: &Range<u64>) -> Range<u64> {
     bytes.start / PAGE_BYTES * PAGE_BYTES..bytes.end.next_multiple_of(PAGE_BYTES)
 }
 
-/// Returns the smallest range that contains both.
 fn span(first: &Range<u64>, second: &Range<u64>) -> Range<u64> {
     first.start.min(second.start)..first.end.max(second.end)
 }

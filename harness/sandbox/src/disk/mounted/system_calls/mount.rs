@@ -5,13 +5,14 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use nix::libc;
 use rustix::fs::{AtFlags, CWD, Statx, StatxFlags, statx};
 
 use super::{Id, Tree};
 use crate::isolation::sync_calls::without_descriptors;
+use crate::mutex::locked;
 use crate::process::thread::{Thread, parse_hex};
 
 pub(super) struct Mount {
@@ -41,7 +42,7 @@ impl Mount {
     }
 
     pub(super) fn close(&self) {
-        *self.is_mounted.lock().unwrap_or_else(PoisonError::into_inner) = false;
+        *locked(&self.is_mounted) = false;
     }
 
     /// Whether `path` is on the disk, as far as its spelling shows.
@@ -91,7 +92,7 @@ impl Mount {
 
     /// Makes the kernel send the dirty pages of `files`, and returns those for which that has succeeded.
     pub(super) fn write_back(&self, tree: &Tree, files: &[Id]) -> Vec<Id> {
-        let is_mounted = self.is_mounted.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_mounted = locked(&self.is_mounted);
         flush(is_mounted.then_some(self.root.as_path()), tree, files)
     }
 

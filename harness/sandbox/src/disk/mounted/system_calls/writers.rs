@@ -6,8 +6,8 @@
 //! Source: Linux, `fuse_fsync` in `fs/fuse/file.c`; ptrace(2).
 
 use std::collections::VecDeque;
+use std::sync::Mutex;
 use std::sync::mpsc::sync_channel;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{Builder, sleep};
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use nix::libc::{self, c_long};
 
 use super::Id;
 use super::mount::Mount;
+use crate::mutex::locked;
 use crate::process::thread::Thread;
 
 const RECENT_WRITERS_MAX: usize = 64;
@@ -25,7 +26,6 @@ const POLLS_MAX: usize = 10;
 /// Attaching waits for any `execve` of the process, which in turn waits for the sync.
 const ATTACH_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The threads that have recently written to a disk.
 #[derive(Default)]
 pub(super) struct Writers {
     recent: Mutex<VecDeque<Writer>>,
@@ -38,13 +38,9 @@ struct Writer {
 }
 
 impl Writers {
-    fn recent(&self) -> MutexGuard<'_, VecDeque<Writer>> {
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn note(&self, thread: u32, file: Id) {
         let writer = Writer { thread, file };
-        let mut recent = self.recent();
+        let mut recent = locked(&self.recent);
         if !recent.contains(&writer) {
             recent.push_front(writer);
             recent.truncate(RECENT_WRITERS_MAX);
@@ -53,7 +49,7 @@ impl Writers {
 
     /// Returns the threads whose write waits for the sync of `file` by `caller`.
     pub(super) fn blocked_by(&self, caller: u32, file: Id, mount: &Mount) -> Vec<Thread> {
-        let mut others = self.recent().clone();
+        let mut others = locked(&self.recent).clone();
         others.retain(|it| it.file == file && it.thread != caller);
         if others.is_empty() {
             return Vec::new();

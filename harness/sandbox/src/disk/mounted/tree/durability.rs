@@ -60,9 +60,9 @@ impl Tree {
         self.recorder.as_ref().map_or(Ok(()), Recorder::require_complete)?;
         let number = self.shared.ledger.next();
         file.write(data, offset)?;
-        self.record_write(number, file.id(), offset, data);
+        self.record_write(number, file.id, offset, data);
         let mut state = self.state();
-        let inode = state.inode(file.id())?;
+        let inode = state.inode(file.id)?;
         let allocates = end > length.min(inode.allocated_bytes);
         // An overwrite changes only the times, and not even those within one tick of the kernel's clock.
         if allocates {
@@ -97,7 +97,7 @@ impl Tree {
         let (end, number) = (offset + length, self.shared.ledger.next());
         if mode.intersects(clears) {
             file.clear(offset..end, |offset, zeros| {
-                self.record_write(number, file.id(), offset, zeros);
+                self.record_write(number, file.id, offset, zeros);
             })?;
         }
         if !mode.contains(FallocateFlags::FALLOC_FL_KEEP_SIZE) && end > file.length() {
@@ -108,14 +108,14 @@ impl Tree {
     }
 
     fn record_length(&self, number: u64, file: &Open) {
-        let effect = Effect::Resize { file: file.id(), length: file.length() };
-        self.record(number, (FileOperation::Resize, file.id()), effect, &[]);
+        let effect = Effect::Resize { file: file.id, length: file.length() };
+        self.record(number, (FileOperation::Resize, file.id), effect, &[]);
     }
 
     fn journal_extents(&self, file: &Open) -> io::Result<()> {
         let end = file.length().next_multiple_of(PAGE_BYTES);
         let mut state = self.state();
-        let inode = state.inode(file.id())?;
+        let inode = state.inode(file.id)?;
         inode.journal(self.shared.ledger.next(), true);
         inode.allocated_bytes = inode.allocated_bytes.min(end);
         Ok(())
@@ -141,15 +141,15 @@ impl Tree {
         is_data_only: bool,
         scope: &SyncScope,
     ) -> io::Result<()> {
-        let start = scope.start.map_or_else(|| self.sync_start(file.id(), is_data_only), Ok)?;
+        let start = scope.start.map_or_else(|| self.sync_start(file.id, is_data_only), Ok)?;
         let sync = || match &scope.range {
             Some(range) => file.sync_with(&|below, fate| {
-                locked(&self.shared.ledger).settle_range(file.id(), below, range, fate);
+                locked(&self.shared.ledger).settle_range(file.id, below, range, fate);
                 Ok(())
             }),
             None => file.sync(),
         };
-        self.record_fsync(file.id(), start, scope.range.clone(), &sync)?;
+        self.record_fsync(file.id, start, scope.range.clone(), &sync)?;
         self.commit(start.journal_end)
     }
 

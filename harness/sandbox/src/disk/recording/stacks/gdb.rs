@@ -7,13 +7,14 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::Frame;
+use crate::mutex::locked;
 use crate::process::thread::{Registers, Thread};
 
 pub(super) const PROGRAM: &str = "gdb";
@@ -43,10 +44,6 @@ struct Stopped {
 }
 
 impl Debugger {
-    fn stopped(&self) -> MutexGuard<'_, Stopped> {
-        self.stopped.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Stops a thread at the end of its system call, and writes its backtrace to `files` in the background.
     pub(super) fn capture(self: Arc<Self>, id: u32, files: Vec<PathBuf>) {
         // gdb looks a thread up in `/proc` by its ID.
@@ -61,7 +58,7 @@ impl Debugger {
             return;
         }
         let pid = Pid::from_raw(id.cast_signed());
-        self.stopped().threads.push(pid);
+        locked(&self.stopped).threads.push(pid);
         let _ = kill(pid, Signal::SIGSTOP);
         std::thread::spawn(move || {
             let _exclusive = self.attached.lock();
@@ -70,7 +67,7 @@ impl Debugger {
                     let _ = fs::copy(&files[0], file);
                 }
             }
-            let mut stopped = self.stopped();
+            let mut stopped = locked(&self.stopped);
             stopped.finished += 1;
             if stopped.finished == stopped.threads.len() {
                 for pid in std::mem::take(&mut *stopped).threads {

@@ -124,7 +124,6 @@ impl fmt::Display for Frame {
     }
 }
 
-/// Takes the requested stacks during a recording.
 pub(super) struct StackCollector {
     requests: Vec<StackRequest>,
     directory: PathBuf,

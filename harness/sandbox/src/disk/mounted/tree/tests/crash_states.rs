@@ -133,7 +133,7 @@ fn names_and_lengths_survive_in_one_order() {
 #[test]
 fn each_sector_is_left_as_it_once_was() {
     let (_scratch, tree) = disk();
-    let id = durable(&tree, ROOT, "f", &[1; 3000]).id();
+    let id = durable(&tree, ROOT, "f", &[1; 3000]).id;
     let read = || fs::read(tree.content(id)).unwrap();
     for seed in 0..200 {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -232,7 +232,7 @@ fn the_truncation_of_a_file_that_is_mostly_zeros_is_undone() {
     let file = durable(&tree, ROOT, "f", &before);
     tree.truncate(&file, 5).unwrap();
     lose_power(&tree);
-    assert!(fs::read(tree.content(file.id())).unwrap() == before);
+    assert!(fs::read(tree.content(file.id)).unwrap() == before);
 }
 
 #[test]
@@ -249,7 +249,7 @@ fn the_holes_of_a_sparse_file_take_no_space_when_it_is_truncated_or_punched() {
     tree.allocate(&file, FAR / 2, FAR, punch).unwrap();
     tree.truncate(&file, 1).unwrap();
     lose_power(&tree);
-    let restored = fs::File::open(tree.content(file.id())).unwrap();
+    let restored = fs::File::open(tree.content(file.id)).unwrap();
     assert!(restored.metadata().unwrap().blocks() * 512 < FAR / 8);
     for offset in offsets {
         let mut bytes = [0; 2];
@@ -277,7 +277,7 @@ fn the_sync_of_a_range_keeps_its_bytes_and_leaves_the_others_unsynced() {
     for seed in 0..100 {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let file = durable(&tree, ROOT, &seed.to_string(), &[9; 3000]);
-        let read = || fs::read(tree.content(file.id())).unwrap();
+        let read = || fs::read(tree.content(file.id)).unwrap();
         for byte in 1..4 {
             let offset = rng.random_range(0..12_000);
             write(&tree, &file, offset, &vec![byte; rng.random_range(1..6000)]);

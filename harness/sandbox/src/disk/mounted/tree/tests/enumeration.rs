@@ -79,7 +79,7 @@ fn run_step(tree: &Tree, index: usize, rng: &mut ChaCha8Rng) -> Step {
     let chosen = [0, 0, 0, 0, 1, 1, 2][rng.random_range(0..7)];
     let (name, other) = (NAMES[chosen], NAMES[(chosen + rng.random_range(1..3)) % 3]);
     let Some(file) = find(tree, name) else {
-        let file = create(tree, ROOT, name).id();
+        let file = create(tree, ROOT, name).id;
         return Step::Names { change: vec![(name, Some(file))], files: vec![file] };
     };
     let open = tree.open(file).unwrap();
