@@ -13,6 +13,9 @@ use crate::generator::Invocation;
 /// A future that may move between threads.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
+/// The result of [`Connector::connect`].
+pub(crate) type Connecting<'a> = BoxFuture<'a, std::io::Result<Box<dyn Client>>>;
+
 /// A reply, and for a replica read its version.
 pub type Answer = (Value, Option<String>);
 

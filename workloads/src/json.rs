@@ -6,7 +6,6 @@ use serde_json::Value as Json;
 /// Leaves room below the limits of the parsers of histories and plans, where a map takes two levels.
 const DEPTH_MAX: usize = 16;
 
-/// Describes the values that [`exact`] accepts.
 pub(crate) const EXACT: &str =
     "JSON of at most 16 levels whose numbers are 64-bit integers (write other numbers as strings)";
 

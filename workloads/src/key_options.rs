@@ -46,15 +46,6 @@ macro_rules! key_options {
             pub fn properties(&self) -> &[crate::KeyProperty] {
                 self.checkers.as_deref().unwrap_or(Self::DEFAULT_CHECKERS)
             }
-
-            /// Rejects invalid options.
-            pub fn validate(&self) -> Result<(), crate::OptionsError> {
-                crate::options::keyspace(&self.keyspace)?;
-                $(crate::options::between($key, self.$field, $min, $max)?;)*
-                let known = crate::property::accepted_by($name, Self::DEFAULT_CHECKERS);
-                $(let known: Vec<_> = known.into_iter().filter(|it| $accepts(self, *it)).collect();)?
-                crate::options::properties(self.properties(), &known)
-            }
         }
 
         impl crate::WorkloadOptions for $options {
@@ -66,7 +57,11 @@ macro_rules! key_options {
             }
 
             fn validate(&self) -> Result<(), crate::OptionsError> {
-                $options::validate(self)
+                crate::options::keyspace(&self.keyspace)?;
+                $(crate::options::between($key, self.$field, $min, $max)?;)*
+                let known = crate::property::accepted_by($name, Self::DEFAULT_CHECKERS);
+                $(let known: Vec<_> = known.into_iter().filter(|it| $accepts(self, *it)).collect();)?
+                crate::options::properties(self.properties(), &known)
             }
 
             fn vary(&mut self, variation: &mut crate::Variation<'_>) {

@@ -25,7 +25,6 @@ use rand::rngs::ChaCha8Rng;
 /// The number of other keys' lives that end while a deleted key rests.
 const REST: usize = 24;
 
-/// The keys currently in use.
 #[derive(Debug)]
 pub(crate) struct ActiveKeys {
     keyspace: String,
@@ -34,11 +33,9 @@ pub(crate) struct ActiveKeys {
     slots: Vec<ActiveKey>,
     /// Deleted keys with lives left, the longest at rest first.
     resting: VecDeque<ActiveKey>,
-    /// Number of the next new key.
     next: u64,
 }
 
-/// A key in use.
 #[derive(Debug)]
 pub(crate) struct ActiveKey {
     /// `keyspace:number`.
@@ -51,7 +48,6 @@ pub(crate) struct ActiveKey {
     pub(crate) ends_life: bool,
     /// The last value handed out. Values of a key ascend from one.
     last_value: i64,
-    /// Operations with an unknown outcome.
     infos: u64,
 }
 
@@ -64,7 +60,6 @@ impl ActiveKeys {
         keys
     }
 
-    /// Sets how many lives each key has.
     pub(crate) fn with_lives(self, lives: u64) -> ActiveKeys {
         ActiveKeys { lives, ..self }
     }
@@ -86,7 +81,6 @@ impl ActiveKeys {
         key
     }
 
-    /// Returns the key with this name, if it is still in use.
     pub(crate) fn find(&mut self, name: &str) -> Option<&mut ActiveKey> {
         self.slots.iter_mut().find(|key| key.name == name)
     }

@@ -72,14 +72,7 @@ impl Workload for MvRegisterOptions {
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        panel(
-            self.properties(),
-            Datatype::Siblings,
-            &self.keyspace,
-            replicas,
-            budget,
-            Conflicts::RealTime,
-        )
+        panel(self.properties(), &self.describe(), replicas, budget, Conflicts::RealTime)
     }
 
     fn gaps(&self, history: &History) -> Vec<Gap> {

@@ -21,12 +21,10 @@ pub(crate) fn keyspace(found: &str) -> Result<(), OptionsError> {
     refuse_unless(fits, "keyspace", "letters, digits and any of -_.", &format!("`{found}`"))
 }
 
-/// Checks a count, which must be at least one.
 pub(crate) fn count(option: &'static str, found: u64, most: u64) -> Result<(), OptionsError> {
     between(option, found, 1, most)
 }
 
-/// Checks a number from `least` to `most`.
 pub(crate) fn between<T: Copy + PartialOrd + std::fmt::Display>(
     option: &'static str,
     found: T,
@@ -37,7 +35,6 @@ pub(crate) fn between<T: Copy + PartialOrd + std::fmt::Display>(
     refuse_unless(fits, option, &format!("a number from {least} to {most}"), &found.to_string())
 }
 
-/// Checks a ratio from 0 to 1.
 pub(crate) fn ratio(option: &'static str, found: f64) -> Result<(), OptionsError> {
     between(option, found, 0.0, 1.0)
 }
@@ -59,7 +56,6 @@ pub(crate) fn properties<T: Copy + PartialEq + Into<Property>>(
     )
 }
 
-/// Checks that `found` are among `known`.
 pub(crate) fn known_properties<T: Copy + PartialEq + Into<Property>>(
     found: &[T],
     known: &[T],

@@ -15,15 +15,12 @@ const NOT_SUPPORTED: &str = "error 10:";
 /// Fewer failures without a success may be chance.
 const FAILURES_MIN: usize = 5;
 
-/// Generates reads, overwrites and deletes for a few keys at a time.
 pub(crate) struct Overwriting {
     pub(crate) rng: ChaCha8Rng,
     pub(crate) keys: ActiveKeys,
     /// Updates with unknown outcome on a key before it is retired; no limit if `None`.
     pub(crate) infos_per_key: Option<u64>,
-    /// The share of reads among all operations.
     pub(crate) read_ratio: f64,
-    /// The share of deletes among all updates.
     pub(crate) delete_ratio: f64,
     /// False once the client has declined a delete.
     pub(crate) can_delete: bool,

@@ -9,7 +9,7 @@
 
 use std::sync::Arc;
 
-use checker::{Activity, Budget, Checker, Convergence, Event, Function, Pipelines, Value};
+use checker::{Activity, Budget, Checker, Convergence, Function, Pipelines, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
@@ -40,17 +40,12 @@ pub struct PipelineOptions {
     /// The share of operations that read the keys of another client's pipeline, from 0 to 1. Needs a
     /// linearizable keyspace.
     #[schemars(range(min = 0, max = 1))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "options::is_default")]
     #[schemars(extend("default" = 0.0))]
     pub observe_ratio: f64,
     /// Whether `SET` has a distant expiry time, and `UNLINK` replaces `DEL`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub expiry: bool,
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-fn is_zero(ratio: &f64) -> bool {
-    *ratio == 0.0
 }
 
 impl Default for PipelineOptions {
@@ -64,25 +59,18 @@ impl Default for PipelineOptions {
     }
 }
 
-impl PipelineOptions {
-    /// Rejects invalid options.
-    pub fn validate(&self) -> Result<(), OptionsError> {
-        options::keyspace(&self.keyspace)?;
-        options::ratio("observe-ratio", self.observe_ratio)?;
-        options::count("depth", self.depth, 1000)
-    }
-}
-
 impl WorkloadOptions for PipelineOptions {
     const NAME: &str = "pipeline";
     const SUMMARY: &str = "Many commands in one packet, which must take effect in their order.";
 
     fn build(&self) -> Arc<dyn Workload> {
-        Arc::new(Pipeline(self.clone()))
+        Arc::new(self.clone())
     }
 
     fn validate(&self) -> Result<(), OptionsError> {
-        PipelineOptions::validate(self)
+        options::keyspace(&self.keyspace)?;
+        options::ratio("observe-ratio", self.observe_ratio)?;
+        options::count("depth", self.depth, 1000)
     }
 
     fn vary(&mut self, variation: &mut Variation<'_>) {
@@ -91,31 +79,23 @@ impl WorkloadOptions for PipelineOptions {
     }
 }
 
-/// The `pipeline` workload.
-struct Pipeline(PipelineOptions);
-
-impl Workload for Pipeline {
+impl Workload for PipelineOptions {
     fn describe(&self) -> WorkloadInfo<'_> {
-        let observe = (self.0.observe_ratio > 0.0).then(|| Function::named("observe"));
+        let observe = (self.observe_ratio > 0.0).then(|| Function::named("observe"));
         let operations =
             [Function::named("pipeline"), Function::ReadReplica].into_iter().chain(observe);
         WorkloadInfo {
-            client_options: ClientOptions { expiry: self.0.expiry, ..ClientOptions::default() },
-            ..WorkloadInfo::new(
-                PipelineOptions::NAME,
-                &self.0.keyspace,
-                Datatype::Register,
-                operations,
-            )
+            client_options: ClientOptions { expiry: self.expiry, ..ClientOptions::default() },
+            ..WorkloadInfo::new(Self::NAME, &self.keyspace, Datatype::Register, operations)
         }
     }
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
-        Box::new(PipelineGenerator { rng, options: self.0.clone(), pipelines: 0 })
+        Box::new(PipelineGenerator { rng, options: self.clone(), pipelines: 0 })
     }
 
     fn checkers(&self, replicas: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        let keyspace = self.0.keyspace.as_str();
+        let keyspace = self.keyspace.as_str();
         vec![
             Box::new(Activity::new(keyspace)),
             Box::new(Pipelines::new(keyspace)),
@@ -128,7 +108,7 @@ impl Workload for Pipeline {
     }
 }
 
-impl OwnOperations for Pipeline {
+impl OwnOperations for PipelineOptions {
     /// A pipeline succeeds as soon as its first command does.
     fn classify(&self, _: &Function, _: &str, argument: &Value) -> Option<OperationKind> {
         let Value::Text(commands) = argument else { return None };
@@ -140,7 +120,6 @@ impl OwnOperations for Pipeline {
 struct PipelineGenerator {
     rng: ChaCha8Rng,
     options: PipelineOptions,
-    /// The number of pipelines so far.
     pipelines: u64,
 }
 
@@ -190,6 +169,4 @@ impl Generator for PipelineGenerator {
             (0..depth).map(|number| self.command(number, is_plain)).collect();
         Some(self.invocation("pipeline", &commands))
     }
-
-    fn observe(&mut self, _event: &Event) {}
 }

@@ -10,13 +10,13 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::DeserializeSeed as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::WorkloadInfo;
 use crate::name_parser::{NameParser, unknown_name};
 
 /// How long after the last fault clients may go without an answer. Partitioned nodes exchange
 /// messages again well within a second of healing.
 const PROGRESS_WITHIN: Duration = Duration::from_secs(1);
 
-/// Defines [`KeyProperty`] from the first group of the table.
 macro_rules! key_properties {
     ([$($(#[$_attribute:meta])* $name:ident: $_definition:expr, $_checker:expr;)*] $_others:tt) => {
         /// A property that applies to workloads on single keys.
@@ -64,7 +64,6 @@ pub(crate) fn accepted_by(workload: &str, defaults: &[KeyProperty]) -> Vec<KeyPr
     ALL.iter().copied().filter(is_accepted).collect()
 }
 
-/// Returns the names and aliases of `properties`.
 fn names<T: Copy + Into<Property>>(properties: &[T]) -> impl Iterator<Item = &'static str> {
     let aliases = properties.iter().flat_map(|&it| match it.into() {
         Property::Isolation(level) => level.aliases().to_vec(),
@@ -73,7 +72,6 @@ fn names<T: Copy + Into<Property>>(properties: &[T]) -> impl Iterator<Item = &'s
     properties.iter().map(|&it| it.into().name()).chain(aliases)
 }
 
-/// Returns the one of `properties` that has this name or alias.
 pub(crate) fn parse<T: Copy + Into<Property>>(name: &str, properties: &[T]) -> Result<T, String> {
     let found = properties.iter().find(|&&it| names(&[it]).any(|it| it == name));
     found.copied().ok_or_else(|| unknown_name(name, names(properties)))
@@ -157,17 +155,17 @@ impl Datatype {
     }
 }
 
-/// Returns the checkers of `properties` for `keyspace`, whose keys have `replicas` copies each.
+/// Returns the checkers of `properties` for `workload`, whose keys have `replicas` copies each.
 /// `budget` limits the search of each key. The first checker is `Activity`, which checks that there
 /// were operations to check.
 pub(crate) fn panel(
     properties: &[KeyProperty],
-    datatype: Datatype,
-    keyspace: &str,
+    workload: &WorkloadInfo<'_>,
     replicas: usize,
     budget: &Budget,
     conflicts: Conflicts,
 ) -> Vec<Box<dyn Checker>> {
+    let WorkloadInfo { keyspace, datatype, .. } = *workload;
     let activity: Box<dyn Checker> = Box::new(Activity::new(keyspace).needing_updates());
     let model = Some(if datatype == Datatype::Set { ModelName::Set } else { ModelName::Register });
     let terms =
@@ -192,7 +190,8 @@ mod tests {
     fn a_promise_is_known_by_the_name_of_its_checker() {
         let written: Vec<_> = ALL.iter().map(|it| serde_yaml::to_string(it).unwrap()).collect();
         for datatype in [Datatype::Register, Datatype::Siblings, Datatype::Set] {
-            let panel = panel(ALL, datatype, "k", 3, &Budget::default(), Conflicts::RealTime);
+            let workload = WorkloadInfo::new("w", "k", datatype, []);
+            let panel = panel(ALL, &workload, 3, &Budget::default(), Conflicts::RealTime);
             let names: Vec<_> = panel.iter().map(|judge| judge.name()).collect();
             let written: Vec<_> = written.iter().map(|name| name.trim()).collect();
             assert_eq!(names[0], "activity");

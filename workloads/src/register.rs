@@ -59,7 +59,7 @@ key_options! {
     /// Which earlier updates an update must win over, for `lost-writes` and `resurrection`: all (`real-time`),
     /// all unless a clock was skewed (`wall-clock`), those that its node had seen (`logical-clock`), or those
     /// that its client had seen (`session`).
-    #[serde(skip_serializing_if = "is_real_time")]
+    #[serde(skip_serializing_if = "crate::options::is_default")]
     #[schemars(schema_with = "conflicts_schema")]
     conflicts: Conflicts,
     /// The read quorum of each request, for a target with `quorums.per-request`: a number, or a level such as
@@ -72,11 +72,6 @@ key_options! {
     /// The most keys that get final reads, if no checker needs them all. Default: all keys.
     #[serde(skip_serializing_if = "Option::is_none")]
     final_keys: Option<std::num::NonZeroUsize>,
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-fn is_real_time(conflicts: &Conflicts) -> bool {
-    *conflicts == Conflicts::RealTime
 }
 
 fn conflicts_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
@@ -165,14 +160,7 @@ impl Workload for RegisterOptions {
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        panel(
-            self.properties(),
-            Datatype::Register,
-            &self.keyspace,
-            replicas,
-            budget,
-            self.conflicts,
-        )
+        panel(self.properties(), &self.describe(), replicas, budget, self.conflicts)
     }
 
     fn gaps(&self, history: &History) -> Vec<Gap> {

@@ -9,7 +9,7 @@
 //!
 //! Source: DeCandia et al., "Dynamo", SOSP 2007, §4.4 and §6.1 (the shopping cart).
 
-use checker::{Budget, Checker, Conflicts, Event, Function, Value};
+use checker::{Budget, Checker, Conflicts, Function, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
@@ -95,17 +95,11 @@ impl Workload for SetOptions {
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        panel(
-            self.properties(),
-            Datatype::Set,
-            &self.keyspace,
-            replicas,
-            budget,
-            Conflicts::RealTime,
-        )
+        panel(self.properties(), &self.describe(), replicas, budget, Conflicts::RealTime)
     }
 }
 
+/// Adds with an unknown outcome do not slow the checkers of sets down, so it retires no keys for them.
 struct SetGenerator {
     rng: ChaCha8Rng,
     keys: ActiveKeys,
@@ -122,8 +116,4 @@ impl Generator for SetGenerator {
         };
         Some(Invocation { f, key: key.name.clone(), value })
     }
-
-    /// Adds with an unknown outcome do not slow the checkers of sets down, so keys are not retired
-    /// for them.
-    fn observe(&mut self, _event: &Event) {}
 }

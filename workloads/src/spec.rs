@@ -204,7 +204,6 @@ impl<'de> Visitor<'de> for SpecParser {
     }
 }
 
-/// Parses the options of one workload.
 struct OptionsOf(Entry);
 
 impl<'de> DeserializeSeed<'de> for OptionsOf {

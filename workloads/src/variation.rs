@@ -68,7 +68,6 @@ impl<'a> Variation<'a> {
         options.swap_remove((self.choose)(name, &labels))
     }
 
-    /// Draws `keys` and `ops-per-key`.
     pub(crate) fn keys(&mut self) -> (u64, u64) {
         self.labelled(
             "keys",
@@ -80,7 +79,6 @@ impl<'a> Variation<'a> {
         self.one_of("share of reads", [0.1, 0.5, 0.9])
     }
 
-    /// Draws `delete-ratio` and `lives`.
     pub(crate) fn deletes(&mut self) -> (f64, u64) {
         (self.one_of("share of deletes", [0.05, 0.4]), self.one_of("lives of a key", [1, 5]))
     }

@@ -31,7 +31,6 @@ pub struct AssertionLog {
 
 struct Files {
     current: PathBuf,
-    /// The directory of the rotated files.
     archive: PathBuf,
     rotated: Mutex<Vec<PathBuf>>,
 }

@@ -10,7 +10,6 @@ use futures_util::stream::FuturesUnordered;
 
 use super::{Pipeline, Records, Request, Response};
 
-/// A request with its keys and its value.
 pub(super) enum Call {
     Get { key: Bytes },
     Put { key: Bytes, value: Bytes },

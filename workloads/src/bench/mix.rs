@@ -8,7 +8,6 @@ use std::str::FromStr;
 use rand::{Rng, RngExt as _};
 use serde::{Deserialize, Serialize};
 
-/// The core workloads of YCSB.
 const YCSB: [(&str, &str); 6] = [
     ("a", "read=50,update=50"),
     ("b", "read=95,update=5"),
@@ -114,17 +113,11 @@ impl FromStr for Mix {
         let mut mix = Mix([0; Kind::SUPPORTED.len()]);
         for part in letter.map_or(text, |(_, weights)| weights).split(',') {
             let (name, weight) = part.split_once('=').ok_or_else(wrong)?;
-            let kind = Kind::SUPPORTED
-                .iter()
-                .copied()
-                .find(|it| it.name() == name.trim() && !mix.has(*it));
-            mix.0[kind.ok_or_else(wrong)? as usize] = weight.trim().parse().map_err(|_| wrong())?;
+            let kind = Kind::SUPPORTED.iter().find(|it| it.name() == name.trim() && !mix.has(**it));
+            mix.0[*kind.ok_or_else(wrong)? as usize] =
+                weight.trim().parse().map_err(|_| wrong())?;
         }
-        if Kind::SUPPORTED.iter().copied().any(|kind| mix.has(kind)) {
-            Ok(mix)
-        } else {
-            Err(wrong())
-        }
+        if mix.0.iter().any(|weight| *weight > 0) { Ok(mix) } else { Err(wrong()) }
     }
 }
 

@@ -51,7 +51,6 @@ impl Records {
         Bytes::copy_from_slice(self.key(record))
     }
 
-    /// Returns a new value.
     pub(super) fn value(&mut self) -> Bytes {
         let place = self.place();
         self.pool.slice(place)

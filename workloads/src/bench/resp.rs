@@ -14,7 +14,6 @@ pub(super) struct RespPipeline {
     stream: RespStream,
     /// Replies have the order of their requests.
     tickets: VecDeque<(usize, Expected)>,
-    /// Whether each write waits for a replica.
     waits: bool,
     /// Whether each write carries the context of a read, so that it replaces the siblings which that read returned.
     has_contexts: bool,
@@ -22,7 +21,6 @@ pub(super) struct RespPipeline {
     write_error: Option<String>,
 }
 
-/// The meaning of a reply.
 enum Expected {
     Response,
     /// So many values.
@@ -123,47 +121,42 @@ impl Pipeline for RespPipeline {
             let reply = ready!(self.stream.poll_reply(context))?;
             let (ticket, expected) =
                 self.tickets.pop_front().expect("a request has no response yet");
-            match (expected, reply) {
+            let ended = match (expected, reply) {
                 (Expected::OldValue { key, new }, Reply::Bulk(old)) => {
-                    self.queue_write(
-                        ticket,
-                        &[b"SET", &key, &new, b"IFEQ", &old],
-                        Expected::Confirmation,
-                    );
+                    let request: [&[u8]; 5] = [b"SET", &key, &new, b"IFEQ", &old];
+                    self.queue_write(ticket, &request, Expected::Confirmation);
+                    continue;
                 }
                 (Expected::Siblings | Expected::Context { .. }, Reply::Error(error)) => {
-                    return Poll::Ready(Ok((ticket, Response::Failed(error))));
+                    Response::Failed(error)
                 }
                 (Expected::Siblings, reply) => {
                     let (_, siblings) = split_versions(&reply)?;
-                    return Poll::Ready(Ok((ticket, Response::found(!siblings.is_empty()))));
+                    Response::found(!siblings.is_empty())
                 }
                 (Expected::Context { key, new }, reply) => {
                     let (seen, _) = split_versions(&reply)?;
-                    self.queue(
-                        ticket,
-                        &[b"KV.PUT", &key, &new, b"CONTEXT", seen],
-                        Expected::Response,
-                    );
+                    let request: [&[u8]; 5] = [b"KV.PUT", &key, &new, b"CONTEXT", seen];
+                    self.queue(ticket, &request, Expected::Response);
+                    continue;
                 }
-                (Expected::Unconfirmed, Reply::Error(error)) => self.write_error = Some(error),
-                (Expected::Unconfirmed, _) => {}
-                (Expected::Confirmation, Reply::Nil) => {
-                    return Poll::Ready(Ok((ticket, Response::Mismatch)));
+                (Expected::Unconfirmed, reply) => {
+                    if let Reply::Error(error) = reply {
+                        self.write_error = Some(error);
+                    }
+                    continue;
                 }
+                (Expected::Confirmation, Reply::Nil) => Response::Mismatch,
                 (Expected::Records(count), Reply::Array(values)) if values.len() < count => {
-                    return Poll::Ready(Ok((ticket, Response::Missing)));
+                    Response::Missing
                 }
-                (_, reply) => {
-                    let reply = self.write_error.take().map_or(reply, Reply::Error);
-                    return Poll::Ready(Ok((ticket, response(reply))));
-                }
-            }
+                (_, reply) => response(self.write_error.take().map_or(reply, Reply::Error)),
+            };
+            return Poll::Ready(Ok((ticket, ended)));
         }
     }
 }
 
-/// Splits the reply to `KV.GET` into its context and its siblings.
 fn split_versions(reply: &Reply) -> io::Result<(&[u8], &[Reply])> {
     if let Reply::Array(parts) = reply
         && let [Reply::Bulk(context), Reply::Array(siblings)] = &parts[..]

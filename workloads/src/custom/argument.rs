@@ -7,7 +7,6 @@ use serde_json::{Value as Json, json};
 
 use crate::keys::ActiveKey;
 
-/// Describes the placeholders that [`Argument::parse`] accepts.
 pub(super) const PLACEHOLDERS: &str = "the placeholders $unique, { $between: [LOW, HIGH] } and { $one-of: [VALUE, ...] }, or $$ for a leading $";
 
 pub(super) enum Argument {

@@ -27,7 +27,6 @@ use crate::{
     OwnOperations, Variation, Workload, WorkloadInfo, WorkloadOptions, json, property,
 };
 
-/// Names that the client protocol or the history format uses.
 const RESERVED: [&str; 4] = ["init", "close", "error", "read-replica"];
 
 /// Options of the `custom` workload.

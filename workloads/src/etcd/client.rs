@@ -6,22 +6,20 @@ use bytes::Bytes;
 
 use super::grpc::{CallError, Grpc};
 use super::messages::{
-    Answered, AuthenticateRequest, AuthenticateResponse, Compare, DeleteRequest, Pair, PutRequest,
+    Answered, AuthenticateRequest, AuthenticateResponse, Compare, DeleteRequest, Found, PutRequest,
     RangeRequest, RangeResponse, Request, RequestKind, StatusRequest, StatusResponse, TxnRequest,
     TxnResponse,
 };
 use crate::Login;
 
-/// The operator "greater than" of a condition.
 const GREATER: i32 = 1;
 /// The target "revision of the last change" of a condition.
 const MOD_REVISION: i32 = 2;
-/// The target "value" of a condition.
 const VALUE: i32 = 3;
 
 /// A connection to one member. Clones share it.
 #[derive(Clone)]
-pub struct EtcdClient(pub(super) Grpc);
+pub(crate) struct EtcdClient(pub(super) Grpc);
 
 /// From where a member answers reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,26 +30,8 @@ pub enum Reads {
     Serializable,
 }
 
-/// A key with its value.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
-    /// The key.
-    pub key: Bytes,
-    /// The value.
-    pub value: Bytes,
-    /// The revision of the last change.
-    pub revision: i64,
-}
-
-impl From<Pair> for Found {
-    fn from(pair: Pair) -> Found {
-        Found { key: pair.key, value: pair.value, revision: pair.mod_revision }
-    }
-}
-
 impl EtcdClient {
-    /// Connects to the member at `address`.
-    pub async fn connect(address: SocketAddr) -> Result<EtcdClient, CallError> {
+    pub(crate) async fn connect(address: SocketAddr) -> Result<EtcdClient, CallError> {
         Ok(EtcdClient(Grpc::connect(address).await?))
     }
 
@@ -75,13 +55,16 @@ impl EtcdClient {
         Ok(EtcdClient(grpc))
     }
 
-    /// Returns a key.
-    pub async fn get(&mut self, key: &Bytes, reads: Reads) -> Result<Option<Found>, CallError> {
+    pub(crate) async fn get(
+        &mut self,
+        key: &Bytes,
+        reads: Reads,
+    ) -> Result<Option<Found>, CallError> {
         Ok(self.range(key, &Bytes::new(), reads).await?.into_iter().next())
     }
 
     /// Returns the keys from `first` up to `end`, without `end`.
-    pub async fn range(
+    pub(crate) async fn range(
         &mut self,
         first: &Bytes,
         end: &Bytes,
@@ -90,11 +73,11 @@ impl EtcdClient {
         let serializable = reads == Reads::Serializable;
         let range = RangeRequest { key: first.clone(), range_end: end.clone(), serializable };
         let answer: RangeResponse = self.0.call("/etcdserverpb.KV/Range", &range).await?;
-        Ok(answer.pairs.into_iter().map(Found::from).collect())
+        Ok(answer.pairs)
     }
 
     /// Returns each of `keys`, all at one revision.
-    pub async fn get_all(
+    pub(crate) async fn get_all(
         &mut self,
         keys: &[Bytes],
         reads: Reads,
@@ -107,7 +90,7 @@ impl EtcdClient {
         let txn = TxnRequest { compare: Vec::new(), success: keys.iter().map(get).collect() };
         let answer: TxnResponse = self.0.call("/etcdserverpb.KV/Txn", &txn).await?;
         let ranges = answer.responses.into_iter().filter_map(|response| response.range);
-        let found: Vec<_> = ranges.map(|it| it.pairs.into_iter().next().map(Found::from)).collect();
+        let found: Vec<_> = ranges.map(|it| it.pairs.into_iter().next()).collect();
         if found.len() == keys.len() {
             return Ok(found);
         }
@@ -118,7 +101,7 @@ impl EtcdClient {
     /// Conditions that always hold are added until there are `conditions`.
     ///
     /// *Returns* the revision of the writes, or `None` if a key has changed.
-    pub async fn set_all_if(
+    pub(crate) async fn set_all_if(
         &mut self,
         unchanged: &[(Bytes, i64)],
         pairs: &[(Bytes, Bytes)],
@@ -144,24 +127,10 @@ impl EtcdClient {
         Ok(answer.succeeded.then_some(header.revision))
     }
 
-    /// Writes a key.
-    pub async fn set(&mut self, key: &Bytes, value: &Bytes) -> Result<(), CallError> {
+    pub(crate) async fn set(&mut self, key: &Bytes, value: &Bytes) -> Result<(), CallError> {
         let put = PutRequest { key: key.clone(), value: value.clone() };
         let Answered {} = self.0.call("/etcdserverpb.KV/Put", &put).await?;
         Ok(())
-    }
-
-    /// Writes a key in a transaction with this many conditions, all of which hold.
-    pub async fn set_if(
-        &mut self,
-        key: &Bytes,
-        value: &Bytes,
-        conditions: usize,
-    ) -> Result<(), CallError> {
-        if self.set_all_if(&[], &[(key.clone(), value.clone())], conditions).await?.is_some() {
-            return Ok(());
-        }
-        Err(CallError::Garbled("a condition that is always true failed".to_owned()))
     }
 
     /// Writes `to` if the key holds `from`, and returns whether it did.
@@ -181,20 +150,16 @@ impl EtcdClient {
             .ok_or_else(|| CallError::Garbled("no header".into()))
     }
 
-    /// Deletes a key.
-    pub async fn delete(&mut self, key: &Bytes) -> Result<(), CallError> {
+    pub(crate) async fn delete(&mut self, key: &Bytes) -> Result<(), CallError> {
         let delete = DeleteRequest { key: key.clone() };
         let Answered {} = self.0.call("/etcdserverpb.KV/DeleteRange", &delete).await?;
         Ok(())
     }
 
     /// Returns whether this member is the leader, and the revision of its copy.
-    pub async fn standing(&mut self) -> Result<(bool, i64), CallError> {
-        let status = self.status().await?;
+    pub(crate) async fn standing(&mut self) -> Result<(bool, i64), CallError> {
+        let status: StatusResponse =
+            self.0.call("/etcdserverpb.Maintenance/Status", &StatusRequest {}).await?;
         Ok((status.leads(), status.header.map_or(0, |header| header.revision)))
-    }
-
-    async fn status(&mut self) -> Result<StatusResponse, CallError> {
-        self.0.call("/etcdserverpb.Maintenance/Status", &StatusRequest {}).await
     }
 }

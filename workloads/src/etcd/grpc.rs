@@ -17,13 +17,12 @@ use http::{HeaderMap, Request};
 use prost::Message;
 use tokio::net::TcpStream;
 
-/// Length of the prefix before a message.
 const PREFIX_BYTES: usize = 5;
 const STATUS: &str = "grpc-status";
 
 /// Why a call has no reply.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CallError {
+pub(crate) enum CallError {
     /// Nothing of the request was sent.
     #[error("not sent: {0}")]
     Unsent(String),
@@ -32,7 +31,6 @@ pub enum CallError {
     Refused {
         /// The status of gRPC, such as 14 for "unavailable".
         code: u32,
-        /// What the server says.
         message: String,
     },
     /// The connection failed after the request was sent.
@@ -68,7 +66,6 @@ fn garbled(error: impl ToString) -> CallError {
     CallError::Garbled(error.to_string())
 }
 
-/// A connection.
 #[derive(Clone)]
 pub(super) struct Grpc {
     requests: SendRequest<Bytes>,
@@ -78,7 +75,6 @@ pub(super) struct Grpc {
 }
 
 impl Grpc {
-    /// Connects to a server.
     pub(super) async fn connect(address: SocketAddr) -> Result<Grpc> {
         let stream = TcpStream::connect(address).await.map_err(unsent)?;
         stream.set_nodelay(true).map_err(unsent)?;
@@ -88,7 +84,6 @@ impl Grpc {
         Ok(Grpc { requests, address, token: None })
     }
 
-    /// Calls `/service/method`, and returns the reply.
     pub(super) async fn call<A: Message + Default>(
         &mut self,
         method: &str,
@@ -145,7 +140,6 @@ impl Grpc {
     }
 }
 
-/// The replies of a streaming call.
 pub(super) struct Stream {
     _requests: h2::SendStream<Bytes>,
     body: RecvStream,

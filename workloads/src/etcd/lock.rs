@@ -20,7 +20,6 @@ struct GrantRequest {
     lease: i64,
 }
 
-/// A request to renew or revoke a lease.
 #[derive(Clone, PartialEq, Message)]
 struct LeaseRequest {
     #[prost(int64, tag = "1")]

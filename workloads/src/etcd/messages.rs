@@ -49,17 +49,19 @@ pub(super) struct RangeRequest {
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct RangeResponse {
     #[prost(message, repeated, tag = "2")]
-    pub(super) pairs: Vec<Pair>,
+    pub(super) pairs: Vec<Found>,
 }
 
+/// A key with its value.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Pair {
+pub(crate) struct Found {
     #[prost(bytes = "bytes", tag = "1")]
-    pub(super) key: Bytes,
+    pub(crate) key: Bytes,
+    /// The revision of the last change.
     #[prost(int64, tag = "3")]
-    pub(super) mod_revision: i64,
+    pub(crate) revision: i64,
     #[prost(bytes = "bytes", tag = "5")]
-    pub(super) value: Bytes,
+    pub(crate) value: Bytes,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -113,7 +115,6 @@ pub(super) struct TxnResponse {
     pub(super) responses: Vec<Response>,
 }
 
-/// The reply to one request of a transaction.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Response {
     #[prost(message, optional, tag = "1")]
@@ -141,7 +142,6 @@ pub(super) struct ResponseHeader {
 }
 
 impl StatusResponse {
-    /// Returns whether the member that sent this reply is the leader.
     pub(super) fn leads(&self) -> bool {
         self.leader != 0 && self.header.as_ref().is_some_and(|it| it.member_id == self.leader)
     }

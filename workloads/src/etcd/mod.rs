@@ -10,5 +10,7 @@ mod lock;
 mod messages;
 mod watch;
 
-pub use client::{EtcdClient, Found, Reads};
-pub use grpc::CallError;
+pub(crate) use client::EtcdClient;
+pub use client::Reads;
+pub(crate) use grpc::CallError;
+pub(crate) use messages::Found;

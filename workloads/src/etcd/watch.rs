@@ -7,7 +7,7 @@ use checker::Value;
 use prost::Message;
 use tokio::time::{Instant, timeout_at};
 
-use super::messages::{Answered, DeleteRequest, Pair, PutRequest, RangeResponse, ResponseHeader};
+use super::messages::{Answered, DeleteRequest, Found, PutRequest, RangeResponse, ResponseHeader};
 use super::{CallError, EtcdClient};
 use crate::Invocation;
 use crate::elements::integer;
@@ -86,11 +86,10 @@ struct Event {
     #[prost(bool, tag = "1")]
     is_delete: bool,
     #[prost(message, required, tag = "2")]
-    pair: Pair,
+    pair: Found,
 }
 
 impl EtcdClient {
-    /// Carries out an operation of the `watch` workload, and returns its result.
     pub(crate) async fn invoke_with_revisions(
         &mut self,
         invocation: &Invocation,
@@ -158,7 +157,7 @@ impl EtcdClient {
             }
             notifications.extend(response.events.iter().map(|Event { is_delete, pair }| {
                 let value = if *is_delete { Value::Nil } else { Value::Int(integer(&pair.value)) };
-                Value::List(vec![Value::Int(pair.mod_revision), value])
+                Value::List(vec![Value::Int(pair.revision), value])
             }));
         }
         Ok(Value::List(notifications))

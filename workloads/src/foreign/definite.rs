@@ -106,7 +106,6 @@ pub(super) fn in_redis(error: &RequestError) -> bool {
     rests.any(|rest| rest.is_empty() || rest.starts_with(' '))
 }
 
-/// Whether an error of etcd is definite.
 pub(super) fn in_etcd(error: &CallError) -> bool {
     match error {
         CallError::Unsent(_) => true,
@@ -115,17 +114,14 @@ pub(super) fn in_etcd(error: &CallError) -> bool {
     }
 }
 
-/// Whether an error of PostgreSQL is definite.
 pub(super) fn in_postgres(error: &tokio_postgres::Error) -> bool {
     error.code().is_some_and(|state| POSTGRES.iter().any(|it| state.code().starts_with(it)))
 }
 
-/// Whether a status message of NATS is a definite error.
 pub(super) fn in_nats(status: u16) -> bool {
     NATS.contains(&status)
 }
 
-/// Whether an error code of S3 is definite.
 pub(super) fn in_s3(code: &str) -> bool {
     S3.contains(&code)
 }

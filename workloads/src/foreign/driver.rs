@@ -19,10 +19,7 @@ impl Driver for Protocol {
     fn supports(&self, datatype: Datatype, f: &Function) -> bool {
         let is_command = matches!(self, Protocol::Command(_));
         let is_postgres = matches!(self, Protocol::Postgres | Protocol::PostgresImpatient);
-        let is_etcd = matches!(
-            self,
-            Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions
-        );
+        let is_etcd = self.is_etcd();
         // A transaction of Redis Cluster is limited to one hash slot.
         let has_transactions = is_command
             || is_postgres
@@ -90,10 +87,6 @@ impl Driver for LoginDriver {
         };
         let postgres =
             |login, is_impatient| Arc::new(PostgresConnector { login, has_sets, is_impatient });
-        #[expect(
-            clippy::match_wildcard_for_single_variants,
-            reason = "only these have clients here"
-        )]
         match &self.protocol {
             Protocol::Redis => Arc::new(RedisConnector { login, has_sets, waits: false }),
             Protocol::RedisWait => Arc::new(RedisConnector { login, has_sets, waits: true }),
@@ -110,7 +103,7 @@ impl Driver for LoginDriver {
             Protocol::Command(words) => {
                 Arc::new(CommandConnector::new(words, datatype, login).with_quorums(options))
             }
-            other => unreachable!("{other:?} supports no operation: its target has the driver"),
+            Protocol::Resp => unreachable!("Resp supports no operation: its target has the driver"),
         }
     }
 }

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use checker::{Function, Value};
 
 use super::{Leadership, Login, definite};
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{BoxFuture, Client, Completion, Connecting, Connector};
 use crate::elements::integer;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
 use crate::generator::Invocation;
@@ -26,11 +26,9 @@ use crate::objects::fields;
 use crate::property::Datatype;
 use crate::request_error::unanswered;
 
-/// Opens clients of etcd.
 pub(super) struct EtcdConnector {
     pub(super) login: Login,
     pub(super) datatype: Datatype,
-    /// From where members answer reads.
     pub(super) reads: Reads,
     /// How many conditions each write has. 0: it is no transaction.
     pub(super) conditions: usize,
@@ -49,11 +47,7 @@ struct KeyClient {
 pub(super) const CONDITIONS: usize = 120;
 
 impl Connector for EtcdConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         Box::pin(async move {
             let etcd =
                 tokio::time::timeout(timeout, EtcdClient::log_in(address, &self.login)).await?;
@@ -113,10 +107,14 @@ impl KeyClient {
                 Ok((value, Some(version)))
             }
             (Function::Write, Value::Int(number)) => {
-                let text = number.to_string().into();
-                match self.conditions {
-                    0 => self.etcd.set(&name, &text).await?,
-                    some => self.etcd.set_if(&name, &text, some).await?,
+                let text: Bytes = number.to_string().into();
+                if self.conditions == 0 {
+                    self.etcd.set(&name, &text).await?;
+                } else {
+                    let revision =
+                        self.etcd.set_all_if(&[], &[(name, text)], self.conditions).await?;
+                    let why = "a condition that is always true failed";
+                    revision.ok_or_else(|| CallError::Garbled(why.to_owned()))?;
                 }
                 Ok((value.clone(), None))
             }

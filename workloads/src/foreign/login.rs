@@ -109,10 +109,8 @@ impl LoginDriver {
     /// check fails during an alarm, such as a full quota, although the member works.
     pub async fn is_up_to_date(&self, server: SocketAddr, timeout: Duration) -> bool {
         let request = etcd::read_index(server, &self.login);
-        matches!(
-            self.protocol,
-            Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions
-        ) && matches!(tokio::time::timeout(timeout, request).await, Ok(Ok(())))
+        self.protocol.is_etcd()
+            && matches!(tokio::time::timeout(timeout, request).await, Ok(Ok(())))
     }
 
     /// Prepares a new cluster for clients, where these need more than its data directories.

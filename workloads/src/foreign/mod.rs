@@ -95,14 +95,12 @@ impl Protocol {
     /// Whether [`LoginDriver::leadership`] can tell a server's role and progress.
     pub fn can_query_role(&self) -> bool {
         self.needs_primary()
-            || matches!(
-                self,
-                Protocol::RedisCluster
-                    | Protocol::Etcd
-                    | Protocol::EtcdSerializable
-                    | Protocol::EtcdTransactions
-                    | Protocol::Nats
-            )
+            || self.is_etcd()
+            || matches!(self, Protocol::RedisCluster | Protocol::Nats)
+    }
+
+    fn is_etcd(&self) -> bool {
+        matches!(self, Protocol::Etcd | Protocol::EtcdSerializable | Protocol::EtcdTransactions)
     }
 
     /// Returns the clients, these among them, that make other requests and are promised the same.

@@ -34,7 +34,7 @@ use tokio_postgres::{AsyncMessage, Config, Connection, NoTls, Row};
 
 use super::login::LOGIN_HINT;
 use super::{Leadership, Login, definite};
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{BoxFuture, Client, Completion, Connecting, Connector};
 use crate::generator::Invocation;
 use crate::request_error::{is_read, unanswered};
 
@@ -49,8 +49,6 @@ const REPLICATION_WAIT: &str = "SyncRepWaitForLSN";
 pub(super) const SHOW_WARNINGS: &str = "SET client_min_messages = warning";
 /// The error of an operation that ended with that warning.
 pub(super) const NOT_REPLICATED: &str = "committed, but perhaps not replicated";
-/// Code of the error of a write on a replica.
-const READ_ONLY: &str = "25006";
 
 /// Each table, and the rest of the statements that create it.
 const TABLES: [(&str, &str); 5] = [
@@ -64,11 +62,9 @@ const TABLES: [(&str, &str); 5] = [
     ),
 ];
 
-/// Opens clients of PostgreSQL.
 #[derive(Clone)]
 pub(super) struct PostgresConnector {
     pub(super) login: Login,
-    /// Whether keys hold sets, and not single values.
     pub(super) has_sets: bool,
     /// Whether clients cancel a write after half of their timeout.
     pub(super) is_impatient: bool,
@@ -76,7 +72,6 @@ pub(super) struct PostgresConnector {
 
 struct PostgresClient {
     client: ClosingClient,
-    /// What kind of client it is.
     kind: PostgresConnector,
     timeout: Duration,
     /// Whether the server was the primary when the client connected.
@@ -86,7 +81,6 @@ struct PostgresClient {
     next: Next,
 }
 
-/// What the next operation needs.
 #[derive(Clone, Copy, PartialEq)]
 enum Next {
     /// The same connection.
@@ -97,22 +91,16 @@ enum Next {
     Elsewhere,
 }
 
-/// Why an operation has no answer.
 enum Lack {
     /// The server has refused or undone it.
     Refused(tokio_postgres::Error),
     /// It may have happened.
     Unknown(String),
-    /// It was never sent.
     Unsent(String),
 }
 
 impl Connector for PostgresConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         Box::pin(async move {
             let opened = async {
                 let (client, is_warned) = open(address, &self.login).await?;
@@ -142,8 +130,7 @@ impl Client for PostgresClient {
                 }
                 Err(Lack::Unsent(why)) => (why, true),
                 Err(Lack::Refused(error)) => {
-                    let code = error.code().map(|code| code.code().to_owned());
-                    if code.as_deref() == Some(READ_ONLY) {
+                    if error.code() == Some(&SqlState::READ_ONLY_SQL_TRANSACTION) {
                         self.next = Next::Elsewhere;
                     }
                     (told(&error), true)

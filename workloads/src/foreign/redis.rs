@@ -23,7 +23,7 @@ use super::command::BrokenClient;
 use super::login::LOGIN_HINT;
 use super::redirection::refuse_shards;
 use super::{Leadership, Login, definite};
-use crate::client::{Answer, BoxFuture, Client, Completion, Connector};
+use crate::client::{Answer, BoxFuture, Client, Completion, Connecting, Connector};
 use crate::connection::Connection;
 use crate::elements::integer;
 use crate::generator::Invocation;
@@ -40,12 +40,9 @@ pub(super) const ELSEWHERE: [&str; 4] = ["READONLY", "MOVED", "LOADING", "MASTER
 const CAS_SCRIPT: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end \
     redis.call('SET', KEYS[1], ARGV[2]) return 1";
 
-/// Opens clients of Redis.
 pub(super) struct RedisConnector {
     pub(super) login: Login,
-    /// Whether keys hold sets, and not single values.
     pub(super) has_sets: bool,
-    /// Whether a write waits until a replica has it.
     pub(super) waits: bool,
 }
 
@@ -61,11 +58,7 @@ struct RedisClient {
 }
 
 impl Connector for RedisConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         Box::pin(async move {
             let mut connection = open(address, &self.login, timeout).await?;
             let role = connection.request(&["ROLE"]).await;
@@ -157,7 +150,6 @@ impl RedisClient {
     }
 }
 
-/// Connects, logs in and selects the database.
 pub(super) async fn open(
     server: SocketAddr,
     login: &Login,
@@ -187,7 +179,6 @@ pub(super) async fn open(
     Ok(connection)
 }
 
-/// Carries out one operation on the server behind `connection`.
 pub(super) async fn carry_out(
     connection: &mut Connection,
     invocation: &Invocation,
@@ -216,12 +207,10 @@ pub(super) async fn carry_out(
     }
 }
 
-/// Returns the request that reads `key`.
 pub(super) fn read_request(key: &str, has_sets: bool) -> Vec<String> {
     vec![if has_sets { "SMEMBERS" } else { "GET" }.to_owned(), key.to_owned()]
 }
 
-/// Parses the reply to a [`read_request`] of the operation `f`.
 pub(super) fn read_answer(f: &Function, reply: &Reply) -> Result<Answer, RequestError> {
     if let Reply::Error(text) = reply {
         return Err(RequestError::Refused(text.clone()));
@@ -231,7 +220,6 @@ pub(super) fn read_answer(f: &Function, reply: &Reply) -> Result<Answer, Request
     Ok((value, version))
 }
 
-/// Whether a reply to `ROLE` is that of a primary.
 pub(super) fn is_primary(reply: &Reply) -> bool {
     let Reply::Array(parts) = reply else { return false };
     matches!(parts.first(), Some(Reply::Bulk(role)) if role == "master")
@@ -290,7 +278,6 @@ pub(super) fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.lines().find_map(|line| line.trim_end().strip_prefix(name)?.strip_prefix(':'))
 }
 
-/// Returns the value or the members in a reply.
 fn read(reply: &Reply) -> Option<Value> {
     let text = |reply: &Reply| match reply {
         Reply::Bulk(text) => Some(integer(text)),

@@ -20,20 +20,17 @@ use super::redis::{
     ask, carry_out, field, open, read_answer, read_request, standing as standing_of_one,
 };
 use super::{Leadership, Login, NOT_REPLICA, definite};
-use crate::client::{Answer, BoxFuture, Client, Completion, Connector};
+use crate::client::{Answer, BoxFuture, Client, Completion, Connecting, Connector};
 use crate::connection::Connection;
 use crate::generator::Invocation;
 use crate::request_error::{RequestError, unanswered, unexpected_reply};
 
-/// How often a client follows a key to another server.
 const REDIRECTS_MAX: usize = 3;
 /// Errors of a server that has lost the others, or its data.
 const LOST: [&str; 3] = ["CLUSTERDOWN", "LOADING", "MASTERDOWN"];
 
-/// Opens clients of Redis Cluster.
 pub(super) struct ClusterConnector {
     pub(super) login: Login,
-    /// Whether keys hold sets, and not single values.
     pub(super) has_sets: bool,
 }
 
@@ -50,24 +47,18 @@ struct ClusterClient {
 }
 
 impl Connector for ClusterConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         Box::pin(async move {
             let connections =
                 HashMap::from([(address, open(address, &self.login, timeout).await?)]);
-            let (owners, is_elsewhere) = (HashMap::new(), false);
-            let (home, has_sets) = (address, self.has_sets);
             let client = ClusterClient {
                 login: self.login.clone(),
-                home,
-                has_sets,
+                home: address,
+                has_sets: self.has_sets,
                 timeout,
                 connections,
-                owners,
-                is_elsewhere,
+                owners: HashMap::new(),
+                is_elsewhere: false,
                 broken: None,
             };
             Ok(Box::new(client) as Box<dyn Client>)

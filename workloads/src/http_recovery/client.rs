@@ -3,7 +3,6 @@
 //! Redirects within the application are followed. No request goes to any other address than the node's.
 
 use std::error::Error;
-use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use iri_string::types::{UriAbsoluteStr, UriReferenceStr};
 use percent_encoding::percent_encode_byte;
 
 use super::{HttpOptions, path_of, statuses};
+use crate::client::Connecting;
 use crate::{BoxFuture, Client, Completion, Connector, Invocation, http_connection};
 
 const REDIRECTS_MAX: usize = 5;
@@ -32,11 +32,7 @@ struct HttpClient {
 }
 
 impl Connector for HttpConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         let client = HttpClient { options: self.0.clone(), address, timeout };
         Box::pin(async move { Ok(Box::new(client) as Box<dyn Client>) })
     }

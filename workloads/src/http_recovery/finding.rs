@@ -13,7 +13,6 @@ use super::{HttpOptions, RecoveryTracker, path_of};
 
 pub(super) struct HttpRecovery(pub(super) HttpOptions);
 
-/// The requests and faults of a history.
 struct Analysis<'a> {
     tracker: RecoveryTracker,
     requests: Vec<(Endpoint, &'a Operation)>,

@@ -132,7 +132,6 @@ impl Generator for PathGenerator {
     }
 }
 
-/// Returns the path in `key`, if it is in `keyspace`.
 fn path_of<'k>(key: &'k str, keyspace: &str) -> Option<&'k str> {
     key.strip_prefix(keyspace)?.strip_prefix(':')
 }

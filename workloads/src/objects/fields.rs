@@ -2,7 +2,7 @@
 
 use checker::Value;
 
-pub(super) fn map(fields: &[(&str, Value)]) -> Value {
+pub(crate) fn map(fields: &[(&str, Value)]) -> Value {
     let pair = |it: &(&str, Value)| Value::List(vec![Value::Text(it.0.into()), it.1.clone()]);
     Value::List(fields.iter().map(pair).collect())
 }

@@ -90,7 +90,6 @@ struct QueueGenerator {
     counts: BTreeMap<String, Counts>,
 }
 
-/// The outcomes on one queue.
 #[derive(Default)]
 struct Counts {
     acked_enqueues: u64,

@@ -114,7 +114,6 @@ struct WatchGenerator {
     /// The highest revision of an acknowledged update.
     latest: i64,
     compacted: Option<i64>,
-    /// The number of watches in flight.
     watches: u32,
 }
 

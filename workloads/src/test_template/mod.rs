@@ -31,7 +31,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use checker::{Budget, Checker, Commands, Event, Function, Gap, History, Value};
+use checker::{Budget, Checker, Commands, Function, Gap, History, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
@@ -83,27 +83,6 @@ impl TestTemplateOptions {
     pub fn is_in_containers(&self) -> bool {
         self.directory.as_os_str().is_empty()
     }
-
-    /// Rejects invalid options.
-    pub fn validate(&self) -> Result<(), OptionsError> {
-        crate::options::count("seconds", self.seconds, 86_400)?;
-        if self.is_in_containers() {
-            return Ok(());
-        }
-        let refuse = |expected: &str| OptionsError {
-            option: "directory",
-            expected: expected.to_owned(),
-            found: self.directory.display().to_string(),
-        };
-        let programs = programs(&self.directory).map_err(|_| refuse("a directory that exists"))?;
-        if programs.iter().any(|it| runs_under_faults(it)) {
-            return Ok(());
-        }
-        Err(refuse(
-            "a directory with an executable file named parallel_driver_*, serial_driver_*, \
-                    singleton_driver_* or anytime_*",
-        ))
-    }
 }
 
 /// Returns the names of all test commands in `directory`, in order.
@@ -144,11 +123,27 @@ impl WorkloadOptions for TestTemplateOptions {
     const EXAMPLE: &str = r#"{"directory": "template"}"#;
 
     fn build(&self) -> Arc<dyn Workload> {
-        Arc::new(TestTemplate::new(self.clone()))
+        Arc::new(TestTemplate(Arc::new(Shared::new(self.clone()))))
     }
 
     fn validate(&self) -> Result<(), OptionsError> {
-        TestTemplateOptions::validate(self)
+        crate::options::count("seconds", self.seconds, 86_400)?;
+        if self.is_in_containers() {
+            return Ok(());
+        }
+        let refuse = |expected: &str| OptionsError {
+            option: "directory",
+            expected: expected.to_owned(),
+            found: self.directory.display().to_string(),
+        };
+        let programs = programs(&self.directory).map_err(|_| refuse("a directory that exists"))?;
+        if programs.iter().any(|it| runs_under_faults(it)) {
+            return Ok(());
+        }
+        Err(refuse(
+            "a directory with an executable file named parallel_driver_*, serial_driver_*, \
+                    singleton_driver_* or anytime_*",
+        ))
     }
 
     fn vary(&mut self, variation: &mut Variation<'_>) {
@@ -156,18 +151,12 @@ impl WorkloadOptions for TestTemplateOptions {
     }
 }
 
-/// The `test-template` workload.
 pub(crate) struct TestTemplate(Arc<Shared>);
 
 impl TestTemplate {
-    /// Returns the invocations of all programs with this prefix.
     fn with_prefix(&self, prefix: &str) -> Vec<Invocation> {
         let names = programs(&self.0.options.directory).unwrap_or_default();
         names.iter().filter(|name| name.starts_with(prefix)).map(|name| run_of(name)).collect()
-    }
-
-    pub(crate) fn new(options: TestTemplateOptions) -> TestTemplate {
-        TestTemplate(Arc::new(Shared::new(options)))
     }
 }
 
@@ -247,7 +236,8 @@ impl OwnOperations for TestTemplate {
     }
 
     fn connector(&self, nodes: &[SocketAddr]) -> Option<Arc<dyn Connector>> {
-        Some(Arc::new(Runners::new(&self.0, nodes)))
+        let nodes = nodes.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
+        Some(Arc::new(Runners { shared: Arc::clone(&self.0), nodes }))
     }
 
     fn hooks(&self) -> Option<&dyn RunHooks> {
@@ -304,8 +294,6 @@ impl Generator for TemplateGenerator {
     fn next(&mut self, _worker: u32) -> Option<Invocation> {
         self.singleton.take().or_else(|| pick(&self.all, &mut self.rng))
     }
-
-    fn observe(&mut self, _event: &Event) {}
 }
 
 #[cfg(test)]
@@ -323,7 +311,7 @@ mod tests {
             std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).expect("mode");
         }
         let options = TestTemplateOptions { directory: directory.path().to_owned(), seconds: 9 };
-        (directory, TestTemplate::new(options))
+        (directory, TestTemplate(Arc::new(Shared::new(options))))
     }
 
     fn drawn(template: &TestTemplate, seed: u64, count: usize) -> Vec<String> {

@@ -20,14 +20,12 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// `Run`), a space and the reason.
 pub(super) const EXEC_ERROR: &str = "exec-error";
 
-/// A program, and where it runs.
 pub(super) struct Program<'a> {
     pub(super) name: &'a str,
     pub(super) path: PathBuf,
     pub(super) container: Option<&'a Container>,
 }
 
-/// How a run of a program has ended.
 pub(super) enum End {
     Exit(ExitStatus),
     Timeout,
@@ -42,7 +40,6 @@ impl Program<'_> {
         self.container.is_some_and(|it| it.pause_flag.exists())
     }
 
-    /// Creates the directory for the output of one run.
     pub(super) fn create_scratch(&self) -> io::Result<(AssertionLog, tempfile::TempDir)> {
         let Some(container) = self.container else {
             let scratch = tempfile::tempdir()?;

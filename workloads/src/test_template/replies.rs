@@ -31,7 +31,6 @@ pub(super) async fn await_reply(pid_file: &Path) -> bool {
     }
 }
 
-/// The counters of one network namespace.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Counters {
     bytes: i64,

@@ -23,7 +23,7 @@ use super::{
     ANYTIME, FINALLY, FIRST, PARALLEL, QuietRequests, SERIAL, SINGLETON, TestTemplateOptions,
 };
 use crate::antithesis::{AssertionLog, Assertions, OUTPUT_VARIABLE};
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{BoxFuture, Client, Completion, Connecting, Connector};
 use crate::foreign::command::BrokenClient;
 use crate::generator::Invocation;
 use crate::process_group::ProcessGroup;
@@ -31,7 +31,6 @@ use crate::process_group::ProcessGroup;
 /// The output of so many failures of each program is kept.
 const OUTPUTS_MAX: usize = 20;
 
-/// What all clients of a template share.
 pub(super) struct Shared {
     pub(super) options: TestTemplateOptions,
     pub(super) quiet: QuietRequests,
@@ -74,7 +73,6 @@ impl Shared {
         lock(&self.finished).contains(name)
     }
 
-    /// Whether the driver of this run is a singleton.
     pub(super) fn has_singleton(&self) -> bool {
         self.has_singleton.load(Ordering::Relaxed)
     }
@@ -96,21 +94,14 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Opens the clients of a template.
 pub(super) struct Runners {
-    shared: Arc<Shared>,
-    nodes: String,
-}
-
-impl Runners {
-    pub(super) fn new(shared: &Arc<Shared>, nodes: &[SocketAddr]) -> Runners {
-        let nodes: Vec<String> = nodes.iter().map(SocketAddr::to_string).collect();
-        Runners { shared: Arc::clone(shared), nodes: nodes.join(",") }
-    }
+    pub(super) shared: Arc<Shared>,
+    /// The value of `SCHISM_NODES`.
+    pub(super) nodes: String,
 }
 
 impl Connector for Runners {
-    fn connect(&self, node: SocketAddr, _: Duration) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+    fn connect(&self, node: SocketAddr, _: Duration) -> Connecting<'_> {
         let runner = Runner {
             shared: Arc::clone(&self.shared),
             node,

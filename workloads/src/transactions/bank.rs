@@ -8,15 +8,13 @@
 //! An account is a register. One that was never written has the initial balance, so a bank needs no
 //! setup that a replica could lag behind, or that a shrunk script could leave out.
 
-use checker::{Event, Function, Value};
+use checker::{Function, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
 use super::micro_op::MicroOp;
 use crate::generator::{Generator, Invocation};
-
-/// The fields of a transfer in a history, in their order.
-const FIELDS: [&str; 3] = ["from", "to", "amount"];
+use crate::objects::fields;
 
 /// The accounts of a bank, numbered from zero.
 #[derive(Clone, Copy, Debug)]
@@ -26,12 +24,10 @@ pub(crate) struct Accounts {
 }
 
 impl Accounts {
-    /// Returns the sum of all balances.
     pub(super) fn total(self) -> i64 {
         self.count * self.initial_balance
     }
 
-    /// Returns a read of each account.
     pub(crate) fn reads(self) -> Vec<MicroOp> {
         (0..self.count).map(MicroOp::read).collect()
     }
@@ -57,24 +53,14 @@ pub(crate) struct Transfer {
 }
 
 impl Transfer {
-    /// Returns the transfer that `value` describes, or `None` if it is not one.
     pub(crate) fn decode(value: &Value, accounts: Accounts) -> Option<Transfer> {
-        let Value::List(pairs) = value else { return None };
-        let field = |name: &str| {
-            pairs.iter().find_map(|pair| match pair {
-                Value::List(pair) => match &pair[..] {
-                    [Value::Text(text), Value::Int(number)] if text == name => Some(*number),
-                    _ => None,
-                },
-                _ => None,
-            })
-        };
-        let [from, to, amount] = FIELDS.map(field);
+        let field =
+            |name: &str| fields::all(value).filter(|it| it.0 == name).find_map(|it| it.1.number());
+        let [from, to, amount] = ["from", "to", "amount"].map(field);
         let transfer = Transfer { accounts, from: from?, to: to?, amount: amount? };
         (from != to).then_some(transfer)
     }
 
-    /// Returns the reads with which the transfer begins.
     pub(crate) fn reads(self) -> [MicroOp; 2] {
         [self.from, self.to].map(MicroOp::read)
     }
@@ -87,7 +73,6 @@ impl Transfer {
     }
 }
 
-/// Returns the read of all accounts in `database`.
 pub(super) fn read(database: &str) -> Invocation {
     Invocation { f: Function::Read, key: database.to_owned(), value: Value::Nil }
 }
@@ -109,16 +94,12 @@ impl Generator for BankGenerator {
         let from = self.rng.random_range(0..count);
         let to = (from + self.rng.random_range(1..count)) % count;
         let amount = self.rng.random_range(1..=self.max_transfer).cast_signed();
-        let pair = |(name, number): (&str, i64)| {
-            Value::List(vec![Value::Text(name.to_owned()), Value::Int(number)])
-        };
-        let value = Value::List(FIELDS.into_iter().zip([from, to, amount]).map(pair).collect());
+        let [from, to, amount] = [from, to, amount].map(Value::Int);
+        let value = fields::map(&[("from", from), ("to", to), ("amount", amount)]);
         Some(Invocation { f: Function::Transfer, key: self.database.clone(), value })
     }
 
     fn next_read(&mut self, _worker: u32) -> Option<Invocation> {
         Some(read(&self.database))
     }
-
-    fn observe(&mut self, _event: &Event) {}
 }

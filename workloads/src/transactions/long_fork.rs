@@ -8,7 +8,6 @@
 //! Writes never conflict, so many commit at the same time. The window of keys slides with the writes,
 //! so every read covers the writes in flight, which fixed groups of keys would split.
 
-use checker::Event;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
@@ -16,19 +15,12 @@ use super::micro_op::{MicroOp, transaction};
 use crate::generator::{Generator, Invocation};
 
 pub(super) struct LongForkGenerator {
-    rng: ChaCha8Rng,
-    database: String,
+    pub(super) rng: ChaCha8Rng,
+    pub(super) database: String,
     /// The number of keys that a read takes.
-    window: i64,
-    read_ratio: f64,
-    /// The key of the next write.
-    next_key: i64,
-}
-
-impl LongForkGenerator {
-    pub(super) fn new(rng: ChaCha8Rng, database: String, keys: u64, read_ratio: f64) -> Self {
-        LongForkGenerator { rng, database, window: keys.cast_signed(), read_ratio, next_key: 0 }
-    }
+    pub(super) window: i64,
+    pub(super) read_ratio: f64,
+    pub(super) next_key: i64,
 }
 
 impl Generator for LongForkGenerator {
@@ -44,6 +36,4 @@ impl Generator for LongForkGenerator {
         let first = (self.next_key - self.window).max(0);
         Some(transaction(&self.database, (first..first + self.window).map(MicroOp::read)))
     }
-
-    fn observe(&mut self, _event: &Event) {}
 }

@@ -12,7 +12,6 @@ use checker::{Function, Value};
 
 use crate::generator::Invocation;
 
-/// What a step does to its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
     Read,
@@ -21,7 +20,6 @@ pub(crate) enum Action {
     Select,
 }
 
-/// One step of a transaction.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct MicroOp {
     pub(crate) action: Action,
@@ -85,17 +83,14 @@ impl MicroOp {
     }
 }
 
-/// Returns the invocation of a transaction in `database`.
 pub(crate) fn transaction(database: &str, ops: impl IntoIterator<Item = MicroOp>) -> Invocation {
     Invocation { f: Function::Txn, key: database.to_owned(), value: encode(ops) }
 }
 
-/// Returns a transaction as a value of the history.
 pub(crate) fn encode(ops: impl IntoIterator<Item = MicroOp>) -> Value {
     Value::List(ops.into_iter().map(MicroOp::encode).collect())
 }
 
-/// Returns the steps of a transaction, or `None` if `value` is not one.
 pub(crate) fn decode(value: &Value) -> Option<Vec<MicroOp>> {
     let Value::List(ops) = value else { return None };
     ops.iter().map(MicroOp::decode).collect()

@@ -30,12 +30,14 @@ use checker::{Activity, Budget, Checker, Function, Gap, History, Value};
 use rand::rngs::ChaCha8Rng;
 
 pub(crate) use self::bank::{Accounts, Transfer};
+use self::long_fork::LongForkGenerator;
 use self::micro_op::{Action, MicroOp};
 pub use self::options::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
     WriteSkewOptions,
 };
 pub use self::property::TransactionProperty;
+use self::write_skew::WriteSkewGenerator;
 use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::property::Datatype;
@@ -45,7 +47,6 @@ use crate::{FinalReads, Workload, WorkloadInfo};
 /// The number of keys that one final transaction reads. More would make witnesses hard to read.
 const FINAL_READ_KEYS: usize = 8;
 
-/// A workload of transactions.
 pub(crate) struct TransactionWorkload {
     name: &'static str,
     keyspace: String,
@@ -56,7 +57,6 @@ pub(crate) struct TransactionWorkload {
     promises: Option<Vec<TransactionProperty>>,
 }
 
-/// Which transactions a workload generates.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Pattern {
     /// Random reads and writes.
@@ -70,7 +70,6 @@ pub(crate) enum Pattern {
 }
 
 impl Pattern {
-    /// Whether keys hold lists, and not single values.
     pub(crate) fn has_lists(self) -> bool {
         matches!(self, Pattern::Random(mix) if mix.write == Action::Append)
     }
@@ -79,7 +78,6 @@ impl Pattern {
         matches!(self, Pattern::Random(mix) if mix.read == Action::Select)
     }
 
-    /// Returns the accounts, if this is a bank.
     pub(crate) fn accounts(self) -> Option<Accounts> {
         if let Pattern::Bank { accounts, .. } = self { Some(accounts) } else { None }
     }
@@ -143,9 +141,10 @@ impl Workload for TransactionWorkload {
         match self.pattern {
             Pattern::Random(mix) => Box::new(random::RandomGenerator::new(rng, database, mix)),
             Pattern::LongFork { keys, read_ratio } => {
-                Box::new(long_fork::LongForkGenerator::new(rng, database, keys, read_ratio))
+                let window = keys.cast_signed();
+                Box::new(LongForkGenerator { rng, database, window, read_ratio, next_key: 0 })
             }
-            Pattern::WriteSkew => Box::new(write_skew::WriteSkewGenerator::new(database)),
+            Pattern::WriteSkew => Box::new(WriteSkewGenerator { database, next_key: 0 }),
             Pattern::Bank { accounts, max_transfer, read_ratio } => {
                 Box::new(bank::BankGenerator { rng, database, accounts, max_transfer, read_ratio })
             }
@@ -211,7 +210,6 @@ impl FinalReads for TransactionWorkload {
     }
 }
 
-/// Whether `value` is a transaction that only reads.
 pub(crate) fn is_read_only(value: &Value) -> bool {
     micro_op::decode(value).is_some_and(|ops| ops.iter().all(MicroOp::is_read))
 }

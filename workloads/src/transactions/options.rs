@@ -278,7 +278,6 @@ impl BankOptions {
 }
 
 impl TransactionWorkload {
-    /// Rejects invalid options.
     pub(crate) fn validate(&self) -> Result<(), OptionsError> {
         options::keyspace(&self.keyspace)?;
         self.pattern.validate()?;

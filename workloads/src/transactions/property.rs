@@ -35,7 +35,6 @@ macro_rules! transaction_properties {
 transaction_properties! { Bank Liveness Uninterrupted LostWrites ConstantSum Service }
 
 impl TransactionProperty {
-    /// Returns every property.
     pub(super) fn all() -> impl Iterator<Item = TransactionProperty> {
         Level::all().map(Self::Level).chain(NAMED.iter().copied())
     }
@@ -56,7 +55,6 @@ impl TransactionProperty {
         Property::from(self).is_deadline()
     }
 
-    /// Returns the property's name in YAML.
     pub(super) fn name(self) -> &'static str {
         Property::from(self).name()
     }

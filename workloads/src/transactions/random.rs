@@ -7,7 +7,6 @@
 //! In `predicate`, a key of this generator is a value that rows share. A read selects those rows, and a write
 //! inserts another.
 
-use checker::Event;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
@@ -22,10 +21,8 @@ const TRANSACTIONS_PER_SHAPE: usize = 250;
 /// The limit of `writes_per_key`. The rows with the value 7 are 7000, 7001, and so on.
 pub(super) const WRITES_PER_KEY_MAX: u64 = 1000;
 
-/// The shape of random transactions.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Mix {
-    /// How a step reads.
     pub(super) read: Action,
     /// What a step does if it does not read.
     pub(super) write: Action,
@@ -37,7 +34,6 @@ pub(crate) struct Mix {
 }
 
 impl Mix {
-    /// Returns the shape of the transaction with this number.
     fn at(self, number: usize) -> Mix {
         if !self.varying {
             return self;
@@ -105,6 +101,4 @@ impl Generator for RandomGenerator {
     fn next_read(&mut self, _worker: u32) -> Option<Invocation> {
         Some(self.draw(1.0))
     }
-
-    fn observe(&mut self, _event: &Event) {}
 }

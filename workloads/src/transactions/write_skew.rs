@@ -9,24 +9,14 @@
 //! In a serial order the later one sees the write of the earlier. Under snapshot isolation both can
 //! commit without seeing the other, because they write different keys.
 
-use checker::Event;
-
 use super::micro_op::{MicroOp, transaction};
 use crate::generator::{Generator, Invocation};
 
 pub(super) struct WriteSkewGenerator {
-    database: String,
-    /// The key of the next write.
-    next_key: i64,
+    pub(super) database: String,
+    pub(super) next_key: i64,
 }
 
-impl WriteSkewGenerator {
-    pub(super) fn new(database: String) -> WriteSkewGenerator {
-        WriteSkewGenerator { database, next_key: 0 }
-    }
-}
-
-/// Returns the reads of the pair to which `key` belongs.
 fn read_pair(key: i64) -> [MicroOp; 2] {
     let first = key - key % 2;
     [first, first + 1].map(MicroOp::read)
@@ -43,6 +33,4 @@ impl Generator for WriteSkewGenerator {
     fn next_read(&mut self, _worker: u32) -> Option<Invocation> {
         Some(transaction(&self.database, read_pair((self.next_key - 1).max(0))))
     }
-
-    fn observe(&mut self, _event: &Event) {}
 }

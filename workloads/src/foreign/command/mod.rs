@@ -36,7 +36,7 @@ pub(super) use self::message::Reply;
 use self::process::Process;
 use self::shared::{Mode, Program, SharedConnection, SharedProcess};
 use super::Login;
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{BoxFuture, Client, Completion, Connecting, Connector};
 use crate::driver::ClientOptions;
 use crate::generator::Invocation;
 use crate::json::{EXACT, exact};
@@ -68,7 +68,6 @@ impl BrokenClient {
     }
 }
 
-/// Opens connections through a program of the user.
 #[derive(Clone)]
 pub(super) struct CommandConnector {
     program: Arc<Program>,
@@ -119,11 +118,7 @@ impl Channel {
 }
 
 impl Connector for CommandConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         Box::pin(async move { Ok(Box::new(self.open(address, timeout).await?) as Box<dyn Client>) })
     }
 
@@ -225,7 +220,6 @@ impl CommandClient {
         Ok(reply)
     }
 
-    /// Returns the error of a program that has done `what`.
     pub(super) fn blame(&self, what: String) -> BrokenClient {
         BrokenClient::new(&self.program.words.join(" "), what)
     }

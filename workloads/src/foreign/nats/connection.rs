@@ -18,7 +18,6 @@ use crate::Login;
 
 pub(super) struct Connection {
     stream: BufReader<TcpStream>,
-    /// Name of the server.
     pub(super) server: String,
     /// Prefix of this connection's reply subjects. Subjects span the cluster, so it must be unique
     /// there, which a local address and port are not.
@@ -27,16 +26,13 @@ pub(super) struct Connection {
     last: u64,
 }
 
-/// Why a request has no result.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Error {
     /// The server sent a status message in place of a reply.
     #[error("status {0}{hint}", hint = if *.0 == 503 { ": no responders" } else { "" })]
     Status(u16),
-    /// JetStream replied with an error.
     #[error("{} {}", .0.code, .0.description)]
     Api(ApiError),
-    /// The client did not send the request.
     #[error("{0}")]
     Unsent(String),
     /// The connection failed, or the reply cannot be used.
@@ -59,7 +55,6 @@ pub(super) struct ApiError {
     description: String,
 }
 
-/// A message that has arrived in the inbox.
 pub(super) struct Message {
     pub(super) subject: String,
     /// Empty if the message has no reply subject.
@@ -68,7 +63,6 @@ pub(super) struct Message {
 }
 
 impl Message {
-    /// Parses a reply of JetStream.
     fn parse<T: DeserializeOwned>(&self) -> Result<T, Error> {
         let reply: serde_json::Value =
             serde_json::from_slice(&self.body).map_err(io::Error::from)?;
@@ -109,7 +103,6 @@ impl Connection {
         Ok(Connection { stream, server: server_name, inbox, last: 0 })
     }
 
-    /// Sends a request to JetStream, and parses the JSON of its reply.
     pub(super) async fn request<T: DeserializeOwned>(
         &mut self,
         subject: &str,

@@ -29,19 +29,16 @@ use std::{io, iter};
 use checker::{Function, Value};
 
 use super::{Leadership, Login, NOT_REPLICA, definite};
-use crate::client::{Answer, BoxFuture, Client, Completion, Connector};
+use crate::client::{Answer, BoxFuture, Client, Completion, Connecting, Connector};
 use crate::elements::integer;
 use crate::generator::Invocation;
 use crate::request_error::unanswered;
 use connection::{Connection, Error};
 
-/// The most replicas that a stream can have.
 pub(super) const REPLICAS_MAX: usize = 5;
 
-/// The most records that one poll returns.
 const POLL_RECORDS: usize = 8;
 
-/// Opens clients of NATS JetStream.
 pub(super) struct NatsConnector {
     pub(super) login: Login,
 }
@@ -53,11 +50,7 @@ struct NatsClient {
 }
 
 impl Connector for NatsConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         Box::pin(async move {
             let connection =
                 tokio::time::timeout(timeout, Connection::open(address, &self.login)).await??;
@@ -158,7 +151,6 @@ fn elements<'a>(subjects: impl Iterator<Item = &'a String>) -> Value {
     Value::Set(elements)
 }
 
-/// Creates the stream.
 pub(super) async fn prepare(server: SocketAddr, login: &Login, replicas: usize) -> io::Result<()> {
     stream::create(&mut Connection::open(server, login).await?, replicas)
         .await

@@ -11,7 +11,6 @@ use super::connection::{Connection, Error};
 /// Name of the stream, and first token of its subjects.
 pub(super) const STREAM: &str = "schism";
 
-/// The reply to `STREAM.INFO`.
 #[derive(Deserialize)]
 pub(super) struct StreamInfo {
     config: Config,
@@ -96,7 +95,6 @@ pub(super) async fn publish(connection: &mut Connection, subject: &str) -> Resul
     Ok(connection.request::<Ack>(&format!("{STREAM}.{subject}"), "").await?.seq.get())
 }
 
-/// A message of the stream.
 #[derive(Deserialize)]
 pub(super) struct Stored {
     pub(super) seq: i64,
@@ -123,7 +121,6 @@ pub(super) async fn next_message(
     }
 }
 
-/// Returns the filter that matches the elements of `key`.
 pub(super) fn filter(key: &str) -> String {
     format!("{STREAM}.{key}.*")
 }

@@ -74,7 +74,6 @@ impl Error {
     }
 }
 
-/// An object in a listing.
 pub(super) struct Entry {
     /// The last segment of its path.
     pub(super) name: String,

@@ -27,7 +27,7 @@ use http::{HeaderValue, Response};
 use self::bucket::{Bucket, Error};
 use super::command::BrokenClient;
 use super::{Login, definite};
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{BoxFuture, Client, Completion, Connecting, Connector};
 use crate::elements::integer;
 use crate::filler;
 use crate::generator::Invocation;
@@ -38,7 +38,6 @@ const NO_LOCAL_READS: &str = "error 10: S3 has no local reads";
 
 const PRECONDITION_FAILED: &str = "PreconditionFailed";
 
-/// Opens clients of an S3 server.
 #[derive(Clone)]
 pub(super) struct S3Connector {
     pub(super) login: Login,
@@ -55,11 +54,7 @@ struct S3Client {
 }
 
 impl Connector for S3Connector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         Box::pin(async move {
             let bucket =
                 tokio::time::timeout(timeout, Bucket::connect(address, &self.login)).await??;
@@ -159,7 +154,6 @@ fn etag_of(object: &Response<Bytes>) -> Result<&HeaderValue, Error> {
     object.headers().get(ETAG).ok_or_else(|| Error::unexpected("an object without an ETag"))
 }
 
-/// Creates the bucket.
 pub(super) async fn prepare(server: SocketAddr, login: &Login) -> io::Result<()> {
     Bucket::connect(server, login).await?.create().await.map_err(io::Error::other)
 }

@@ -54,7 +54,6 @@ impl Credentials<'_> {
     }
 }
 
-/// Percent-encodes a path segment or a query value.
 pub(super) fn encode(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }

@@ -69,10 +69,11 @@ impl EtcdSession {
         address: SocketAddr,
     ) -> io::Result<EtcdSession> {
         let etcd = EtcdClient::log_in(address, &connector.login).await.map_err(io::Error::other)?;
-        let (has_lists, reads) = (connector.options.has_lists, connector.etcd_reads());
+        let is_local = connector.replica_reads || connector.server == Protocol::EtcdSerializable;
+        let reads = if is_local { Reads::Serializable } else { Reads::Linearizable };
         let conditions =
             if connector.server == Protocol::EtcdTransactions { CONDITIONS } else { 0 };
-        Ok(EtcdSession { etcd, has_lists, reads, conditions })
+        Ok(EtcdSession { etcd, has_lists: connector.options.has_lists, reads, conditions })
     }
 
     /// Reads, at one revision, every key on whose value `ops` depend.

@@ -24,9 +24,8 @@ use checker::{Function, Value};
 
 use super::command::{BrokenClient, CommandConnector};
 use super::{Login, Protocol};
-use crate::client::{BoxFuture, Client, Completion, Connector};
+use crate::client::{BoxFuture, Client, Completion, Connecting, Connector};
 use crate::driver::ClientOptions;
-use crate::etcd::Reads;
 use crate::generator::Invocation;
 use crate::transactions::Transfer;
 use crate::transactions::micro_op::{self, Action, MicroOp};
@@ -34,7 +33,6 @@ use crate::transactions::micro_op::{self, Action, MicroOp};
 /// The error of a transfer of more than its source account holds.
 const OVERDRAWN: &str = "insufficient funds";
 
-/// Opens clients that run transactions.
 #[derive(Clone)]
 pub(crate) struct TransactionConnector {
     pub(crate) server: Protocol,
@@ -46,7 +44,6 @@ pub(crate) struct TransactionConnector {
     pub(crate) replica_reads: bool,
 }
 
-/// Why a transaction has no result.
 #[derive(Debug)]
 enum Failure {
     /// It had no effect, and the connection can carry the next one.
@@ -59,7 +56,6 @@ enum Failure {
     Unknown(String),
 }
 
-/// One transaction in progress.
 struct Attempt<'a> {
     /// The scope of its keys.
     database: &'a str,
@@ -105,11 +101,7 @@ struct TransactionClient<S> {
 }
 
 impl Connector for TransactionConnector {
-    fn connect(
-        &self,
-        address: SocketAddr,
-        timeout: Duration,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
+    fn connect(&self, address: SocketAddr, timeout: Duration) -> Connecting<'_> {
         Box::pin(async move {
             if let Some(command) = &self.command {
                 let session =
@@ -141,12 +133,6 @@ impl TransactionConnector {
             }
             _ => return Err(io::Error::other("this server has no transactions")),
         })
-    }
-
-    /// Returns from where a member of etcd answers reads.
-    fn etcd_reads(&self) -> Reads {
-        let is_local = self.replica_reads || self.server == Protocol::EtcdSerializable;
-        if is_local { Reads::Serializable } else { Reads::Linearizable }
     }
 
     fn client(&self, session: impl Session, timeout: Option<Duration>) -> Box<dyn Client> {
@@ -249,7 +235,6 @@ impl<S: Session> TransactionClient<S> {
     }
 }
 
-/// Whether any of `ops` writes.
 fn has_writes(ops: &[MicroOp]) -> bool {
     !ops.iter().all(MicroOp::is_read)
 }
