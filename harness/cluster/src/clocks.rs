@@ -1,5 +1,6 @@
-//! Injects clock skew into a node, and measures whether it took effect. Several faults can skew one clock at once: each
-//! skew occupies a *slot*, and their offsets add up. A *reading* is the measured offset of the server's time.
+//! Injects clock skew into a node, and measures whether it took effect. A preloaded library shifts the times that the
+//! server reads. Several faults can skew one clock at once: each skew occupies a *slot*, and their offsets add up. A
+//! *reading* is the measured offset of the server's time from the *true* (unskewed) time.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -33,17 +34,17 @@ impl Clock<'_> {
         Ok(slot.map(SkewSlot))
     }
 
-    /// Ends a skew. The others remain.
+    /// Ends the skew in `slot`. Other skews remain active.
     pub fn remove_skew(mut self, slot: SkewSlot) -> Result<()> {
         self.request(ClockRequest::Remove(slot.0))
     }
 
-    /// Patches the vDSO of new Go and static processes, which ignore the preloaded library. Returns any error text.
+    /// Skews new Go and static programs, which ignore the library, by patching their vDSO. Returns any error text.
     pub fn patch(mut self) -> Result<Option<String>> {
         self.request(ClockRequest::Patch)
     }
 
-    /// Returns how many clock reads this skew has changed. `None`: reads are not counted, so use [`Clock::read`].
+    /// Returns how many clock calls the skew has changed, or `None` if they are not counted; then use [`Clock::read`].
     pub fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
         self.request(ClockRequest::SkewedReads(slot.0))
     }
@@ -63,9 +64,9 @@ impl Clock<'_> {
         let start = Instant::now();
         let before = self.request(ClockRequest::State)?;
         let machine = self.node.runner.machine();
-        let client = self.node.probe.node.address;
+        let address = self.node.probe.node.address;
         Ok(spawn(async move {
-            let reading = machine.read_clock(client, READ_TIMEOUT).await?;
+            let reading = machine.read_clock(address, READ_TIMEOUT).await?;
             Ok(TimedReading { reading, before, elapsed: start.elapsed() })
         }))
     }
@@ -77,7 +78,7 @@ impl Clock<'_> {
         let period = start..=start + timed.elapsed.as_micros() as u64 + 1;
         let mut reading = timed.reading;
         for other in (0..after.slots.len()).filter(|index| *index != slot.0) {
-            // The other fault may have begun or ended during the reading.
+            // The other skew may have begun or ended during the query, so subtract the range that covers both states.
             let [old, new] =
                 [&timed.before, &after].map(|state| state.slots[other].ahead_during(&period));
             reading = reading.without(&(*old.start().min(new.start())..=*old.end().max(new.end())));
@@ -90,7 +91,7 @@ impl Clock<'_> {
     }
 }
 
-/// The measured offset of a server's clock, with the skews that were active before the query, and its duration.
+/// A reading, with the skews that were active `before` the query and the time that the query took.
 pub struct TimedReading {
     reading: Reading,
     before: ClockState,
@@ -106,7 +107,7 @@ pub async fn measure_clock_offset(server: SocketAddr, timeout: Duration) -> Resu
     Ok(Reading::new(sent_micros, micros, start.elapsed()))
 }
 
-/// Reads an array of two strings, seconds and microseconds, and returns their sum in microseconds.
+/// Parses the RESP reply to `TIME`, `*2 $LEN SECONDS $LEN MICROS` on five lines, into microseconds since the epoch.
 async fn parse_time(reply: impl AsyncBufReadExt + Unpin) -> Result<u64> {
     let (mut lines, mut numbers) = (reply.lines(), Vec::<u64>::new());
     for prefix in ["*", "$", "", "$", ""] {

@@ -1,9 +1,9 @@
-//! The `join` fault: adds a spare node, which has been outside the cluster so far, as a member. See `membership`.
+//! The `join` fault: makes a *spare* node, one outside the cluster so far, a member. Module `membership` does the work.
 
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The plan lists candidate nodes (the *act*). The run picks the first that is a spare when the fault begins.
+/// Its act (planned injection) is a list of candidates. When the fault begins, the first that is still a spare joins.
 pub struct Join;
 
 impl Fault for Join {

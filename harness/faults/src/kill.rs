@@ -1,4 +1,4 @@
-//! The `kill` fault: kills nodes with SIGKILL, and restarts them with their data when it heals.
+//! The `kill` fault: kills nodes with SIGKILL, and restarts them with their data when the fault ends (is *healed*).
 //!
 //! All signals are sent before any exit is awaited, so that no node can react to the death of another.
 
@@ -38,7 +38,7 @@ impl Fault for Kill {
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {
-        // In an *outage*, some nodes miss the writes of the others. `targeting` says how `explore` aims at a node.
+        // In an *outage*, killed nodes miss the others' writes. `targeting` says how `explore` aims at a chosen node.
         let is_majority = spec.at_once == AtOnce::Majority;
         let targeting = if is_majority { Targeting::Majority } else { Targeting::Node };
         OptionsInfo { is_outage: spec.at_once != AtOnce::All, targeting, ..OptionsInfo::default() }

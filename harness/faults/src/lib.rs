@@ -1,16 +1,16 @@
-//! The faults that a suite can inject, and the interface for adding your own: [`CustomFault`]. An *act* is one
-//! injection of a fault, drawn from the seed and stored in the plan.
+//! The faults that a suite (a test definition) can inject, and the interface for adding your own: [`CustomFault`]. An
+//! *act* is one injection of a fault. It is drawn from the seed, and stored in the *plan*, the schedule of one run.
 //!
 //! To add a built-in fault:
 //!
 //! 1. Copy `pause.rs`, or `reset.rs` if the fault has options of its own, to a new file here. It implements
 //!    [`Fault`](prelude::Fault), which names the fault and draws its acts for the plan, and
-//!    [`Nemesis`](prelude::Nemesis), which injects and heals an act, and records evidence.
+//!    [`Nemesis`](prelude::Nemesis), which injects and heals an act, and records evidence that it took effect.
 //! 2. Add its `pub mod` line below.
-//! 3. Add `kind::<faults::name::Name>()` at the end of `FAULTS` in `harness/src/registry.rs`. Seeds depend on its order.
+//! 3. Add `kind::<faults::name::Name>()` at the end of `FAULTS` in `harness/src/registry.rs`. Any other position would
+//!    change the faults that existing seeds draw.
 
 mod custom;
-
 mod membership;
 pub mod prelude;
 
@@ -28,7 +28,6 @@ pub mod join;
 pub mod kill;
 pub mod leave;
 pub mod lose_datacentre;
-
 pub mod out_of_files;
 pub mod partition;
 pub mod pause;
@@ -40,11 +39,10 @@ pub mod reset;
 pub mod restart;
 pub mod reweigh;
 pub mod rollback;
-
 pub mod slow_start;
 pub mod wipe;
 
-// Fills the registry, so that tests can parse suites.
+// Linking `harness` registers the targets and faults by name, which tests need in order to parse suites.
 #[cfg(test)]
 use harness as _;
 pub use run::nemesis::fault::Evidence;

@@ -1,7 +1,7 @@
 //! The `power-loss` fault: kills nodes, drops their connections without FIN or RST, and discards their unsynced writes.
 //!
 //! A kill alone loses no write, because the page cache outlives the process, so only a power loss tests durability. A
-//! random part of the unsynced data survives, and writes may be torn. The evidence shows how much was discarded.
+//! random part of the unsynced data survives, maybe torn. The *evidence* (the fault's record) says what was lost.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ const FILES_NAMED_MAX: usize = 20;
 /// The state of one active `power-loss` fault. Its act (planned injection) is the list of nodes.
 pub struct PowerLoss {
     nodes: Vec<String>,
-    /// The nodes that were running, and must be started again.
+    /// The nodes that this fault has killed and must restart. It leaves out nodes that were already down.
     killed: Vec<String>,
 }
 
@@ -59,19 +59,19 @@ pub(super) fn discard_connections(cx: &mut FaultContext<'_>, node: &str) -> Resu
 /// Discards the connections and unsynced writes of the killed `node`. Returns a description of the lost data.
 pub fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
     discard_connections(cx, node)?;
-    let (LossReport { total: Lost { bytes, files, names }, files: mut changed }, limits) =
-        cx.cluster.disk(node)?.lose_power(cx.fault)?;
-    for limit in limits {
-        cx.evidence.note_unchecked(&limit);
+    let (report, simulation_caveats) = cx.cluster.disk(node)?.lose_power(cx.fault)?;
+    let LossReport { total: Lost { bytes, files, names }, files: mut changed } = report;
+    for caveat in simulation_caveats {
+        cx.evidence.note_unchecked(&caveat);
     }
     if changed.len() > FILES_NAMED_MAX {
         let more = changed.split_off(FILES_NAMED_MAX).len();
         changed.push(format!("{more} more"));
     }
-    let changed =
+    let file_list =
         if changed.is_empty() { String::new() } else { format!(" ({})", changed.join(", ")) };
     Ok(format!(
-        "it lost {bytes} unsynced bytes in {files} files, and {names} directory changes{changed}"
+        "it lost {bytes} unsynced bytes in {files} files, and {names} directory changes{file_list}"
     ))
 }
 

@@ -1,16 +1,16 @@
-//! Selects the checkers for a suite (a test definition): those of its workloads, and those of the cluster's health.
+//! Selects the checkers that may report a violation of a suite: those of its workloads and of the cluster's health.
 
 use checker::{Budget, Checker, ReplicaReads};
 
 use super::suite::Suite;
 
-/// Returns the checkers of the properties that `suite` claims. Only these may report a violation.
+/// Returns the checkers of the properties that `suite` claims to hold. `budget` limits the work of each checker.
 pub fn suite_checkers(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
     applicable_checkers(suite, budget, &[])
 }
 
-/// Returns [`suite_checkers`] without the convergence checkers of the keyspaces in `without_local_reads`. A local read
-/// returns one node's own copy of a key, so replicas cannot be compared without such reads.
+/// Like [`suite_checkers`], but omits the checkers that compare replicas for the keyspaces in `without_local_reads`.
+/// Such checkers need *local reads*, each of which returns one node's own copy of a key.
 pub fn applicable_checkers(
     suite: &Suite,
     budget: &Budget,
@@ -29,6 +29,7 @@ pub fn applicable_checkers(
         }
     }
     checkers.push(Box::new(checker::Crashes));
+    // `Assertions` reports failures that servers log. It applies to external servers, and to any with `fail-on-log`.
     if target.info.needs_sandbox || !suite.cluster.target_overrides().fail_on_log.is_empty() {
         checkers.push(Box::<checker::Assertions>::default());
     }

@@ -1,4 +1,5 @@
-//! The commands that search for a failure or its cause: exploration, shrinking, bisection and crash points.
+//! Searches for a failure or its cause: `explore` tries random suites, `shrink` minimizes a failing run, `bisect` finds
+//! the first version that fails, and `crash_points` checks recovery from crashes at many points of a run.
 //!
 //! Each generates plans (fully determined test runs), and runs them with the executor of the crate `batch`.
 
@@ -8,6 +9,6 @@ pub mod explore;
 pub mod migration;
 pub mod shrink;
 
-// Fills the registry, so that tests can parse suites.
+// Linking `harness` registers the targets and faults by name, which tests need in order to parse suites.
 #[cfg(test)]
 use harness as _;

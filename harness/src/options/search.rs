@@ -1,4 +1,4 @@
-//! The options of `matrix` and `selftest`, which both repeat a suite until an expected violation appears.
+//! The options of `matrix` and `selftest`, which rerun a suite with new seeds until an expected violation appears.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -31,7 +31,7 @@ pub(crate) struct SearchOptions {
 }
 
 impl SearchOptions {
-    /// Creates the output directory, starts the time limit, and returns the settings of the search.
+    /// Creates the directory `--runs` and the executor of the runs, and returns the settings of the search over seeds.
     pub(crate) fn start(&self, reporter: &mut Reporter) -> Result<SeedSearch, Failure> {
         Ok(SeedSearch {
             seeds: self.execution.seeds(),

@@ -9,7 +9,6 @@ use store_cli::Failure;
 
 use super::console::{print_error, print_text, style};
 
-/// Prints the messages of a run to standard error.
 pub(crate) struct Terminal;
 
 impl RunObserver for Terminal {

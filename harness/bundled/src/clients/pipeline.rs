@@ -26,6 +26,7 @@ impl RespMapping for PipelineMapping {
     ) -> Result<Answer, FailedStep> {
         match invocation {
             Invocation { f: Function::ReadReplica, key, .. } => {
+                // Replicas are compared by just one of the keys that a pipeline uses: `a`.
                 let (values, version) = read_replica(connection, &format!("{key}/a")).await?;
                 let value =
                     values.first().map(|bytes| Value::Text(reply_text(&Reply::bulk(bytes))));
@@ -42,7 +43,7 @@ impl RespMapping for PipelineMapping {
                 }
                 let replies = connection.pipeline(&requests).await?;
                 if let Some(Reply::Error(error)) = replies.first() {
-                    // Later commands may have had an effect, so no error is definite.
+                    // Later commands may have taken effect, so this error must not count as proof that nothing changed.
                     return Err(RequestError::Refused(format!("first command: {error}")).into());
                 }
                 let successful =
@@ -54,7 +55,7 @@ impl RespMapping for PipelineMapping {
     }
 }
 
-/// Splits `commands` into requests. A single letter such as `a` is a key, and is expanded to `{key}/a`.
+/// Splits `commands` into requests. A single letter names a key under `key`: `GET a` becomes `GET {key}/a`.
 fn parse_requests(key: &str, commands: &str) -> Vec<Vec<String>> {
     let is_key = |word: &str| matches!(word.as_bytes(), [b'a'..=b'z']);
     let expand = |word| if is_key(word) { format!("{key}/{word}") } else { word.to_owned() };
@@ -68,7 +69,7 @@ fn reply_text(reply: &Reply) -> String {
         Reply::Integer(number) => number.to_string(),
         Reply::Bulk(bytes) => bytes.escape_ascii().to_string(),
         Reply::Nil => "nil".to_owned(),
-        Reply::Array(replies) => replies.iter().map(text).join(" "),
+        Reply::Array(replies) => replies.iter().map(reply_text).join(" "),
         Reply::Error(_) | Reply::Map(_) => format!("{reply:?}"),
     }
 }

@@ -21,10 +21,11 @@ use self::workload_kinds::add_workloads;
 
 /// The cluster sizes to choose from. Most are small: they are cheaper, and have fewer replicas to mask a faulty one.
 const NODE_COUNTS: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
-/// How long a cluster may take to recover. Nearly all need less than a tenth of it.
+/// How long a cluster may take to converge after the faults. Nearly all clusters need less than a tenth of this time.
 const QUIESCE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The replication factor and the read and write quorums, which all keyspaces of a run share.
+/// The replication factor `n`, and the read and write quorums `r` and `w`, which all keyspaces of a run share. With
+/// sloppy quorums, a fallback node stands in for an unreachable replica, and keeps its writes as *hints* for it.
 #[derive(Clone, Copy)]
 struct Quorums {
     n: usize,
@@ -71,8 +72,8 @@ pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
     suite
 }
 
-/// Puts one replica in each of three data centres, and destroys a small one. A majority of the members must
-/// survive to agree on its removal.
+/// Puts one replica in each of three data centres, and destroys one. The largest, `east`, is spared, because a majority
+/// of the members must survive to agree on removing the lost ones.
 fn with_lost_datacentre(mut suite: Suite, choices: &mut Choices) -> Suite {
     let names = suite.node_names();
     let [east, west, north] =
@@ -87,8 +88,8 @@ fn with_lost_datacentre(mut suite: Suite, choices: &mut Choices) -> Suite {
     faults::with_fault(&suite, parse_entry(json!({ "lose-datacentre": loss })))
 }
 
-/// Lets one node lose acknowledged writes, which another replica keeps. Quorums then no longer overlap,
-/// so only sets are checked, and not for stale reads.
+/// Adds a power loss in which one node loses acknowledged writes that another replica keeps. A read quorum may then
+/// miss them, so the only workload is a set, which is checked for lost writes and convergence, but not stale reads.
 fn add_unsynced_power_loss(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     let Quorums { n, r, w, .. } = quorums;
     let keyspace = json!({ "policy": "siblings", "n": n, "r": r, "w": w });
@@ -114,6 +115,8 @@ fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     (suite.cluster.hint_bytes, suite.cluster.hint_age) = choices.choose("limit of hints", limits);
 }
 
+/// Adds a *scenario* (a scripted sequence of faults), a *chain* (overlapping faults around one node, the victim), or
+/// independent faults. The last two may also get background *conditions*, such as clock skew or slow links.
 fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices: &mut Choices) {
     let without_faults = suite.clone();
     let is_allowed =
@@ -123,7 +126,7 @@ fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices:
     candidates.retain(|fault| is_allowed(&fault.spec) && faults::can_add(suite, &fault.spec));
     for fault in candidates.iter_mut().filter(|fault| fault.spec.has_tag(FaultTag::CausesTimeouts))
     {
-        // Sloppy quorums are only exercised by faults that cause timeouts.
+        // Only timeouts make a sloppy quorum use fallback nodes, so such faults are drawn more often.
         fault.weight *= if quorums.is_sloppy { 3 } else { 1 };
     }
     let members = suite.cluster.nodes - suite.cluster.spares;

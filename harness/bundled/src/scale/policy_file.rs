@@ -1,4 +1,4 @@
-//! The policy file of `schism scale`: which cluster, when it grows and shrinks, and how another node is started.
+//! The policy file of the autoscaler `schism scale`: which cluster it manages, when it resizes it, and how nodes start.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -21,11 +21,11 @@ pub struct PolicyFile {
     pub(super) cluster: BTreeSet<resp::Address>,
     /// When members are added and removed.
     pub(super) scale: Policy,
-    /// The nodes that are added and removed, with their addresses for clients.
+    /// The pool of nodes that the autoscaler may add and remove, each with the address on which it serves clients.
     pub(super) nodes: BTreeMap<String, SocketAddr>,
-    /// How such a node is started.
+    /// The templates for the command line and files of a node from `nodes`, in the format of a suite's `target`.
     pub(super) target: Description,
-    /// Where each such node gets a directory.
+    /// The directory in which each node from `nodes` gets a subdirectory.
     #[serde(default = "default_directory")]
     pub directory: PathBuf,
 }
@@ -71,8 +71,8 @@ impl PolicyFile {
     }
 }
 
-/// Renders and checks the configuration that `node` would get. Without `join: true`, it would start a cluster of its
-/// own, and answer clients from an empty database.
+/// Renders the configuration of `node` for an imaginary cluster of one member, and checks it. It must say `join: true`,
+/// or the node would start a cluster of its own, and answer clients from an empty database.
 fn validate_node(
     definition: &YamlTarget,
     node: &str,
@@ -106,8 +106,8 @@ fn validate_node(
         let error = config_error("does not ask to join the cluster".to_owned());
         return Err(error.help("add join: true"));
     }
-    let own = config.members.iter().find(|member| member.node == node);
-    if own.is_none_or(|own| own.client != client) {
+    let own_entry = config.members.iter().find(|member| member.node == node);
+    if own_entry.is_none_or(|entry| entry.client != client) {
         let message = format!("does not have {node} among its members, at {client}");
         return Err(config_error(message).help(
             "- { node: {{node}}, client: \"{{ip}}:{{port}}\", peer: \"{{ip}}:{{port + 1}}\" }",
@@ -116,7 +116,7 @@ fn validate_node(
     Ok(())
 }
 
-/// Returns the values for the templates of a node.
+/// Returns the template values for `node`, the `number`-th of the pool, which serves at `client` and joins `members`.
 pub(super) fn template_variables(
     node: &str,
     number: usize,

@@ -1,8 +1,8 @@
 //! Starts the process of a new node for the autoscaler, and tracks whether it has joined the cluster.
 //!
-//! A node must outlive the controller: it is a member with data, and killing it with the controller would cost the
-//! cluster a replica. So it gets a process group of its own, which Ctrl-C on the terminal does not reach, and writes to
-//! a file. To have it started again after a crash or a reboot, `start` can name a supervisor, such as `systemd-run`.
+//! A node must outlive the autoscaler, because it holds a replica of the cluster's data. So it gets a process group of
+//! its own, which Ctrl-C on the terminal does not reach, and its output goes to a file. To restart it after a crash or
+//! a reboot, the key `target.start` of the policy file can run it under a supervisor, such as `systemd-run`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -27,7 +27,6 @@ const JOIN_TIMEOUT: Duration = Duration::from_mins(1);
 /// How many bytes from the end of a node's log an error message shows.
 const LOG_TAIL_BYTES: u64 = 400;
 
-/// A node that was started and is not a member yet.
 pub(super) struct JoiningNode {
     pub(super) node: String,
     child: Child,
@@ -35,7 +34,7 @@ pub(super) struct JoiningNode {
     log: PathBuf,
 }
 
-/// Starts `node`, the `number`-th of the policy, on an empty directory, so that it joins the cluster of `map`.
+/// Starts `node`, the `number`-th in the policy file, with an empty directory. It joins the members listed in `map`.
 pub(super) fn start(
     definition: &YamlTarget,
     directory: &Path,
@@ -45,9 +44,9 @@ pub(super) fn start(
     if TcpStream::connect_timeout(&client, CONNECT_TIMEOUT).is_ok() {
         bail!("another process uses its address, {client}");
     }
-    let directory =
+    let absolute_dir =
         std::path::absolute(directory).context("failed to find the working directory")?;
-    let variables = template_variables(node, number, client, &directory, template_members(map));
+    let variables = template_variables(node, number, client, &absolute_dir, template_members(map));
     let Launch { command, environment, files, .. } =
         definition.render_launch(variables.clone(), None)?;
     archive_directory(&variables.home)?;
@@ -71,7 +70,7 @@ pub(super) fn start(
     Ok(JoiningNode { node: node.to_owned(), child, started_at: Instant::now(), log })
 }
 
-/// The state of a node that was started. The strings are messages for the decision log.
+/// The state of a node that was started. The strings are messages for the log in which the autoscaler explains itself.
 pub(super) enum JoinProgress {
     Joining(String),
     Joined,
@@ -79,7 +78,7 @@ pub(super) enum JoinProgress {
 }
 
 impl JoiningNode {
-    /// Returns whether the node has joined the cluster, whose latest map is `map`.
+    /// Returns the progress of the join. `map` is the latest list of members that the cluster has reported.
     pub(super) fn poll(&mut self, map: &ClusterMap) -> Result<JoinProgress> {
         if map.has_member(&self.node) {
             return Ok(JoinProgress::Joined);
@@ -110,8 +109,7 @@ fn template_members(map: &ClusterMap) -> Vec<TemplateNode> {
     members.collect()
 }
 
-/// Renames the directory that a node has left from an earlier time as a member, because it has to join with an
-/// empty one. Only the last such directory is kept.
+/// Moves a `node_dir` left from an earlier membership to `NAME.old`, replacing that, because a node must join empty.
 fn archive_directory(node_dir: &Path) -> Result<()> {
     if !node_dir.exists() {
         return Ok(());

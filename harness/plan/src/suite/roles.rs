@@ -1,5 +1,6 @@
-//! Looks up and validates *roles*: named groups of nodes that run the same server, such as routers or one shard.
-//! *Support* nodes and one-off *jobs* are in groups that get no faults. `path` is always the YAML path for errors.
+//! Looks up and validates *roles*: named groups of nodes that run the same server, such as routers or one shard. Faults
+//! affect only the groups *under test*. The other groups hold *support* nodes: helper services and one-off *jobs*. A
+//! *spare* node starts outside the cluster and may join later. A parameter `path` is the YAML path that errors name.
 
 use itertools::Itertools as _;
 
@@ -10,18 +11,18 @@ use super::{
 use crate::targets::NodeGroup;
 
 impl Suite {
-    /// Returns the node groups under test, which are those that faults may affect.
+    /// Returns the groups under test.
     pub fn tested_groups(&self) -> Vec<NodeGroup> {
         self.all_groups().into_iter().filter(NodeGroup::receives_faults).collect()
     }
 
-    /// Returns the names of the jobs and other nodes that get no faults.
+    /// Returns the names of the nodes that get no faults, including jobs.
     pub fn support_node_names(&self) -> Vec<String> {
         let groups = self.all_groups().into_iter().filter(|group| !group.receives_faults());
         groups.flat_map(|group| group.nodes).collect()
     }
 
-    /// Returns all node groups, including support nodes and jobs.
+    /// Returns all node groups, including those of support nodes.
     pub fn all_groups(&self) -> Vec<NodeGroup> {
         self.cluster.target().info.groups.clone()
     }
@@ -55,7 +56,7 @@ impl Suite {
     }
 }
 
-/// Checks that every node has exactly one role, if the target has roles.
+/// Checks the name, image and nodes of each group, and that every node belongs to exactly one group.
 pub fn validate(suite: &Suite) -> ValidationResult {
     let roles = suite.all_groups();
     let mut unassigned = suite.node_names();
@@ -122,7 +123,7 @@ fn validate_support_nodes(
     Ok(())
 }
 
-/// Checks that a workload's `placement` selects only nodes that serve clients.
+/// Checks that a workload's `placement`, its choice of nodes to connect to, has only nodes that serve clients.
 pub(super) fn validate_placement(
     suite: &Suite,
     placement: &Placement,
@@ -134,7 +135,6 @@ pub(super) fn validate_placement(
     require_client_nodes(&suite.client_nodes(), &suite.nodes_for_placement(placement), path)
 }
 
-/// Checks that `nodes` is a non-empty subset of `client_nodes`.
 pub(crate) fn require_client_nodes(
     client_nodes: &[String],
     nodes: &[String],

@@ -1,4 +1,5 @@
-//! The suite key `timeouts`: how long the harness waits for start-up, admin commands, recovery and final reads.
+//! The suite key `timeouts`: how long the harness waits for start-up, admin commands, recovery and *final reads*, which
+//! fetch the data at the end of a run. They follow the phase `quiesce`, in which the cluster may settle without load.
 
 use std::time::Duration;
 
@@ -65,7 +66,6 @@ impl Suite {
         self.must_elect_within.filter(|_| self.why_elections_are_unobservable().is_none())
     }
 
-    /// Rejects `must-elect-within` if no run could check it.
     pub(super) fn validate_election_deadline(&self) -> ValidationResult {
         let why = self.must_elect_within.and(self.why_elections_are_unobservable());
         let Some(why) = why else { return Ok(()) };
@@ -82,9 +82,8 @@ impl Suite {
         } else if self.cluster.nodes < 2 {
             Some("with one node")
         } else {
-            let blocks_checks =
-                self.faults.iter().any(|fault| fault.has_tag(FaultTag::BlocksClients));
-            blocks_checks.then_some("beside a fault that blocks clients, and so the `leader` check")
+            let is_blocked = self.faults.iter().any(|fault| fault.has_tag(FaultTag::BlocksClients));
+            is_blocked.then_some("beside a fault that blocks clients, and so the `leader` check")
         }
     }
 
@@ -111,7 +110,7 @@ impl Timeouts {
         self.setup.unwrap_or(Duration::from_secs(20))
     }
 
-    /// Returns the timeout of a check or an admin command.
+    /// Returns the timeout of a `ready`, `leader`, `promote` or `membership` command.
     pub fn command(&self) -> Duration {
         self.command.unwrap_or(Duration::from_secs(5))
     }
@@ -121,7 +120,7 @@ impl Timeouts {
         self.warm_up.unwrap_or(self.availability_timeout())
     }
 
-    /// Returns the default for how long a server that has passed its readiness check may still reject requests.
+    /// Returns how long a ready server may still reject requests. Two other timeouts derive their defaults from it.
     fn availability_timeout(&self) -> Duration {
         self.startup().max(Duration::from_mins(1))
     }
@@ -140,7 +139,7 @@ impl Timeouts {
         }
     }
 
-    /// Unsets each timeout that has its default. `quiesce` is the length of that phase.
+    /// Unsets `setup`, `command`, `warm-up` and `recovery` if they equal their defaults. `quiesce` is `phases.quiesce`.
     pub(super) fn unset_defaults(&mut self, quiesce: Duration) {
         let (default, availability_timeout) = (Timeouts::default(), self.availability_timeout());
         self.setup.take_if(|timeout| *timeout == default.setup());

@@ -1,4 +1,4 @@
-//! The variables of a suite, which are replaced before it is parsed. Plans therefore contain only their values.
+//! Substitutes the `variables` of a suite (a YAML test definition) before it is parsed, so later code sees only values.
 //!
 //! A reference is `{{name}}`, or `{{name|quote}}` for a shell argument. References are replaced within parsed YAML
 //! values, so a value cannot change the document's structure, and references in comments are ignored.
@@ -16,7 +16,7 @@ use serde::Deserialize;
 use super::template_engine::{environment, is_limit_exceeded, render};
 use super::{SuiteError, ValidationError, ValidationResult, yaml_path};
 
-/// Values by the names of their variables.
+/// Maps the name of each variable to its value.
 pub type VariableValues = BTreeMap<String, String>;
 
 /// The per-node template values that every target defines. Suite variables may not use these names.
@@ -52,20 +52,21 @@ pub(super) fn expand(
     if overrides.is_empty() && !text.contains("variables") {
         return Ok(text.to_owned());
     }
-    let syntax = |error| SuiteError::syntax(file, text, &error);
+    let syntax_error = |error| SuiteError::syntax(file, text, &error);
     let mut values = defaults(file, text)?;
     values.extend(overrides.clone());
     for (name, value) in &values {
         validate(name, value).map_err(|error| SuiteError::semantic(file, text, error))?;
     }
     let reference = Regex::new(r"\{\{ *(\w+) *(\| *quote *)?\}\}").expect("the pattern is valid");
+    // Matches the names that a template defines itself, as in `{% for a, b in … %}` or `{% set a = … %}`.
     let definition = Regex::new(r"\{%[-+]?\s*(?:for|set|with)\s+\(?(\w+(?:\s*,\s*\w+)*)")
         .expect("the pattern is valid");
     let mut unused: BTreeSet<&str> = values.keys().map(String::as_str).collect();
     let environment = environment();
     let mut failure = None;
     let expanded = yaml::replace_values(text, &mut |section, scalar| {
-        let is_setting = !["suite", "about", "variables"].contains(&section);
+        let affects_run = !["suite", "about", "variables"].contains(&section);
         let mut added_bytes = 0;
         let definitions = definition.captures_iter(scalar).filter_map(|found| found.get(1));
         let local_names: BTreeSet<&str> =
@@ -79,7 +80,7 @@ pub(super) fn expand(
                 let message = "a template defines this name too; rename one of the two";
                 failure = Some(ValidationError::at(yaml_path!["variables", &found[1]], message));
             }
-            if is_setting {
+            if affects_run {
                 unused.remove(&found[1]);
             }
             match found.get(2) {
@@ -87,8 +88,8 @@ pub(super) fn expand(
                 None => value.clone(),
             }
         });
-        let is_expanded = is_setting && failure.is_none();
-        let template = is_expanded.then(|| Template::parse(&environment, &replaced, &values));
+        let may_be_template = affects_run && failure.is_none();
+        let template = may_be_template.then(|| Template::parse(&environment, &replaced, &values));
         if let Some(template) = template.flatten() {
             for name in template.variables.keys() {
                 unused.remove(*name);
@@ -99,7 +100,7 @@ pub(super) fn expand(
         }
         (replaced != scalar).then(|| to_scalar(&replaced))
     });
-    let expanded = expanded.map_err(syntax)?;
+    let expanded = expanded.map_err(syntax_error)?;
     if let Some(error) = failure {
         return Err(SuiteError::semantic(file, text, error));
     }
@@ -110,7 +111,7 @@ pub(super) fn expand(
     Err(SuiteError::semantic(file, text, error))
 }
 
-/// A YAML value whose template expressions use suite variables. `needs_node` is set if they also use other names.
+/// A YAML value whose template uses suite variables. `needs_node` is set if it also uses other names, such as `ip`.
 struct Template<'a> {
     compiled: minijinja::Template<'a, 'a>,
     /// The variables used. Numbers and Booleans are typed, so that `r + w > n` and `{% if hints %}` work as expected.
@@ -133,7 +134,7 @@ impl<'a> Template<'a> {
         (!variables.is_empty()).then_some(Template { compiled, variables, needs_node })
     }
 
-    /// Renders the template, or else prefixes it with `set` statements. Most rendering errors are left for the target.
+    /// Renders the template. If it needs per-node values, only prefixes it with a `set` for each suite variable.
     fn bind(&self, values: &VariableValues) -> Result<String, String> {
         if let Some(name) = self.variables.keys().find(|name| is_ambiguous(&values[**name])) {
             return Err(format!(
@@ -142,6 +143,7 @@ impl<'a> Template<'a> {
                 values[*name]
             ));
         }
+        // Most errors are ignored here, because the target reports them when it renders the template for a node.
         let rendered = match render(&self.compiled, minijinja::value::Serde(&self.variables)) {
             Err(error) if is_limit_exceeded(&error) => {
                 return Err(format!("a template failed: {error}"));

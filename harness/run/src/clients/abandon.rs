@@ -1,8 +1,8 @@
 //! Abandons updates in mid-flight by closing the connection, as a cancelled or killed client does.
 //!
 //! Many servers cancel a request when its connection closes, and that cleanup is rarely tested. The seed chooses which
-//! updates a worker abandons, and after what fraction of the workload's latest latency. So every stage of a request is
-//! hit, however fast the server is. If the reply arrives first, the operation completes as usual.
+//! updates a worker (one client's task) abandons, and when: after a random fraction of the last update's latency. So
+//! every stage of a request is hit, however fast the server is. An update whose reply comes first completes as usual.
 
 use std::collections::VecDeque;
 use std::io;
@@ -28,12 +28,11 @@ pub(crate) struct AbandonState(Vec<Arc<WorkloadState>>);
 #[derive(Default)]
 struct WorkloadState {
     is_active: AtomicBool,
-    /// The latency of the last successful update, or zero. Updates chosen for abandoning are left out as biased.
+    /// The latency of the last successful update, or zero. It omits updates chosen for abandoning: only fast ones end.
     latency_nanos: AtomicU64,
     has_abandoned: AtomicBool,
 }
 
-/// Abandons the updates of one worker.
 pub(crate) struct Abandoner {
     workload: Arc<WorkloadState>,
     policy: AbandonPolicy,
@@ -41,9 +40,9 @@ pub(crate) struct Abandoner {
 }
 
 enum AbandonPolicy {
-    /// The choice is made one update ahead, because the worker may first have to open a different connection.
+    /// `abandons_next` is drawn one update ahead, so that the worker can first open a connection that it can abandon.
     Random { probability: f64, abandons_next: bool },
-    /// For each remaining operation in the worker's script, whether it is abandoned.
+    /// For each remaining operation of the worker's script (a fixed list of operations), whether it is abandoned.
     Scripted(VecDeque<bool>),
 }
 
@@ -101,7 +100,7 @@ impl Abandoner {
         }
     }
 
-    /// Returns after what fraction of the latency to abandon the next operation, if at all.
+    /// Decides whether to abandon the next operation. If so, returns the delay as a fraction of the last latency.
     fn choose_delay_fraction(&mut self, is_update: bool) -> Option<f64> {
         let is_chosen = match &mut self.policy {
             AbandonPolicy::Random { probability, abandons_next } => {
@@ -114,7 +113,7 @@ impl Abandoner {
         is_chosen.then(|| self.rng.random())
     }
 
-    /// Carries out `invocation`. Returns `None` if it is abandoned, and the caller must drop `client`.
+    /// Carries out `invocation`. Returns `None` if it is abandoned; the caller must then drop `client` to disconnect.
     pub(crate) async fn invoke(
         &mut self,
         client: &mut dyn Client,

@@ -1,4 +1,5 @@
-//! Paces a worker: decides when it begins its next operation, in a closed loop, an open loop or a scripted replay.
+//! Decides when a worker (one client's task) begins its next operation. In a *closed loop*, the previous operation's
+//! end decides; in an *open loop*, a schedule that ignores latency does. A *script* lists fixed operations with times.
 
 use std::collections::VecDeque;
 use std::io;
@@ -13,22 +14,22 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::clients::arrivals::Arrivals;
 
-/// How often a scripted worker checks how many operations have completed.
+/// How often a scripted worker checks how many operations of all clients have ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
-/// The most that a timer is late. An operation that begins even later was delayed by the previous operation.
+/// A timer fires at most this late. A longer delay therefore means that the previous operation was slow.
 const TIMER_LATENESS_MAX: Duration = Duration::from_millis(5);
 
 /// When a worker begins its next operation.
 pub enum Pacing {
     /// As soon as the previous one has ended.
     BackToBack,
-    /// When it claims the next arrival from a schedule that it shares with other workers (an open loop).
+    /// At the next free start time (*arrival*) of a schedule that it shares with other workers: an open loop.
     OpenLoop(Arc<Arrivals>),
     /// At a given rate, or later if the previous one has not ended.
     RateLimited(RateSchedule),
     /// At the times of a script.
     Scripted {
-        /// For each operation, its earliest time and how many operations must have completed before it.
+        /// For each operation, its earliest start, and the value that `ended` must have reached by then.
         due: VecDeque<(Instant, u64)>,
         /// Counts the ended operations of all clients.
         ended: Arc<AtomicU64>,
@@ -61,8 +62,7 @@ impl Pacing {
         Pacing::RateLimited(RateSchedule { start, rate, rate_fraction, next })
     }
 
-    /// Returns the pacing for the script lines of `client`, in a run that began at `start`. `ended`
-    /// counts the ended operations of all clients.
+    /// Returns the pacing for the script lines of `client`, in a run that began at `start`.
     pub(crate) fn scripted(
         lines: &[ScriptLine],
         client: u32,
@@ -74,7 +74,7 @@ impl Pacing {
         Pacing::Scripted { due, ended }
     }
 
-    /// Waits until the next operation may begin. In an open loop, returns when it was due.
+    /// Waits until the next operation may begin. Only an open loop returns a value: the scheduled start time.
     pub async fn wait(&mut self) -> io::Result<Option<Instant>> {
         match self {
             Pacing::BackToBack => {}
@@ -84,11 +84,10 @@ impl Pacing {
                 schedule.begin(Instant::now());
             }
             Pacing::Scripted { due, ended } => {
-                // After the last line there is nothing to wait for, because the generator has no
-                // more operations either.
-                let Some(&(at, after)) = due.front() else { return Ok(None) };
+                // After the script's last line there is nothing to wait for, because the worker has no operation left.
+                let Some(&(at, ended_min)) = due.front() else { return Ok(None) };
                 sleep_until(at).await;
-                while ended.load(Relaxed) < after {
+                while ended.load(Relaxed) < ended_min {
                     sleep(POLL_INTERVAL).await;
                 }
                 due.pop_front();
@@ -99,10 +98,9 @@ impl Pacing {
 }
 
 impl RateSchedule {
-    /// Notes that an operation begins `now`, and determines when the next one may.
+    /// Records that an operation begins `now`, and sets `next` to the earliest start of the following one.
     fn begin(&mut self, now: Instant) {
-        // After a slow operation the usual rate continues. A burst to catch up would be a load that the
-        // suite did not ask for.
+        // After a slow operation, the schedule restarts from now: a burst to catch up would exceed the requested rate.
         let begun = if now > self.next + TIMER_LATENESS_MAX { now } else { self.next };
         let elapsed = begun.saturating_duration_since(self.start);
         self.next =

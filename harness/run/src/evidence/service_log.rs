@@ -1,7 +1,7 @@
-//! Tracks availability: which nodes served which kinds of operations before the first fault, and since the last.
-//! "Peers" are nodes that served concurrently before the faults, as opposed to one leader after another. All peers must
-//! serve again after the faults. This observes events as they are recorded, and only decides what a run waits for and
-//! probes. The verdict depends on the history alone.
+//! Tracks availability: which nodes served which kinds of operations before the first fault, and since the last one.
+//! *Peers* are nodes that served concurrently before the faults, unlike successive leaders. All peers must serve again
+//! after the faults. These statistics only decide how long a run waits for recovery and which test requests it sends at
+//! its end. They do not affect the verdict, which depends on the history alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -16,9 +16,9 @@ use crate::lock;
 
 /// A node with fewer successes per error is not a peer, because it may serve only the keys that it leads.
 const SUCCESSES_PER_ERROR_MIN: u64 = 8;
-/// This many consecutive errors after a recovery are a relapse, on a node that had no errors before the faults.
+/// A node that had no errors before the faults *relapses* (is unavailable again) after this many errors in a row.
 const RELAPSE_ERRORS: u64 = 3;
-/// Further relapses of a node are ignored, so that they do not prolong the run for ever.
+/// After this many relapses of a node, further ones are ignored, so that they do not prolong the run for ever.
 const RELAPSES_MAX: u64 = 3;
 
 /// The availability of the cluster to each workload of a run.
@@ -29,12 +29,12 @@ pub struct AvailabilityTracker(Arc<Mutex<Vec<WorkloadStats>>>);
 pub(crate) struct WorkloadStats {
     workload: Arc<dyn Workload>,
     keyspace: String,
-    has_faults: bool,
+    have_faults_begun: bool,
     /// When the last fault ended.
     pub(crate) healed_at: u64,
     /// All operations that the workload can classify, taken together.
     pub(crate) all: OperationSeries,
-    /// A series for reads, one for updates, and one for each function, as [`OperationKind::Named`].
+    /// One series for all reads, one for all updates, and one for each function (such as `cas`) under its name.
     pub(crate) by_kind: BTreeMap<OperationKind, OperationSeries>,
     /// The kinds of the operations in flight, except those that began before the last fault ended.
     in_flight: BTreeMap<Process, Option<OperationKind>>,
@@ -54,7 +54,7 @@ pub(crate) struct OperationSeries {
 #[derive(Clone, Default)]
 struct NodeStats {
     successes: u64,
-    /// How often a success on this node followed one on another node. Successive leaders have one turn each.
+    /// How often this node succeeded right after another one. Peers often do; successive leaders do so once each.
     turns: u64,
     /// The number of errors after the node's first success.
     errors: u64,
@@ -66,7 +66,7 @@ struct NodeStats {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct OperationsAfterFaults {
     pub(crate) first_attempt: Option<u64>,
-    /// The time of the first success since the last outage.
+    /// The time of the first success. A relapse clears it.
     pub(crate) first_success: Option<u64>,
     pub(crate) last_event: Option<u64>,
     /// Whether the latest completion is a success.
@@ -82,7 +82,6 @@ impl AvailabilityTracker {
         AvailabilityTracker(Arc::new(Mutex::new(stats)))
     }
 
-    /// Observes all further events.
     pub(crate) fn subscribe_to(&self, recorder: &Recorder) {
         recorder.add_observer(Arc::<Mutex<Vec<WorkloadStats>>>::downgrade(&self.0));
     }
@@ -108,7 +107,7 @@ impl WorkloadStats {
         WorkloadStats {
             keyspace: workload.describe().keyspace.to_owned(),
             workload,
-            has_faults: false,
+            have_faults_begun: false,
             healed_at: 0,
             all: OperationSeries::default(),
             by_kind: BTreeMap::new(),
@@ -119,7 +118,7 @@ impl WorkloadStats {
 
     pub(crate) fn observe(&mut self, event: &Event) {
         match (event.process, event.f.name(), &event.key) {
-            (Process::Nemesis, FaultBegin::NAME, _) => self.has_faults = true,
+            (Process::Nemesis, FaultBegin::NAME, _) => self.have_faults_begun = true,
             (Process::Nemesis, FaultEnd::NAME, _) => self.reset_at_heal(event.time),
             (_, _, Some(key))
                 if is_in_keyspace(&self.keyspace, key) && event.f != Function::ReadReplica =>
@@ -130,7 +129,7 @@ impl WorkloadStats {
         }
     }
 
-    /// Forgets the operations since the previous fault, because another fault has ended.
+    /// Starts the statistics "after the faults" afresh, because another fault has ended at `healed_at`.
     fn reset_at_heal(&mut self, healed_at: u64) {
         self.healed_at = healed_at;
         self.blocked_processes.extend(std::mem::take(&mut self.in_flight).into_keys());
@@ -145,7 +144,7 @@ impl WorkloadStats {
     fn observe_operation(&mut self, key: &str, event: &Event) {
         let kind = if event.kind == Kind::Invoke {
             let kind = self.workload.classify(&event.f, key, &event.value);
-            // An Antithesis test command chooses its own nodes, and checks its results itself.
+            // Skip *test commands*: the user's own programs, which choose their nodes and check their own results.
             if kind.as_ref().is_some_and(is_test_command) {
                 return;
             }
@@ -157,7 +156,7 @@ impl WorkloadStats {
             kind
         };
         if kind.is_some() {
-            self.all.observe(event, self.has_faults);
+            self.all.observe(event, self.have_faults_begun);
         }
         if event.kind == Kind::Ok && !proves_function_works(&*self.workload, &event.f, &event.value)
         {
@@ -165,7 +164,7 @@ impl WorkloadStats {
         }
         let function = OperationKind::Named(event.f.name().to_owned());
         for kind in kind.filter(|it| *it != function).into_iter().chain([function]) {
-            self.by_kind.entry(kind).or_default().observe(event, self.has_faults);
+            self.by_kind.entry(kind).or_default().observe(event, self.have_faults_begun);
         }
     }
 
@@ -195,19 +194,19 @@ impl WorkloadStats {
 }
 
 impl OperationSeries {
-    fn observe(&mut self, event: &Event, has_faults: bool) {
+    fn observe(&mut self, event: &Event, have_faults_begun: bool) {
         let Some(name) = &event.node else { return };
         let node = self.nodes.entry(name.clone()).or_default();
         self.cluster.observe(event);
         node.after_faults.observe(event);
-        if has_faults && node.errors == 0 && node.after_faults.has_relapsed() {
+        if have_faults_begun && node.errors == 0 && node.after_faults.has_relapsed() {
             node.after_faults.first_success = None;
             node.after_faults.relapses += 1;
             let successes = self.nodes.values().filter_map(|it| it.after_faults.first_success);
             self.cluster.first_success = successes.min();
             return;
         }
-        if has_faults || event.kind == Kind::Invoke {
+        if have_faults_begun || event.kind == Kind::Invoke {
             return;
         }
         node.has_failed_last = event.kind != Kind::Ok;

@@ -1,12 +1,12 @@
-//! Sends one round of final reads: every read to every node, over a few concurrent connections ("lanes") per node.
+//! Sends one round of *final reads*, which fetch each key from each node after the workload has ended. The reads go
+//! over a few concurrent connections ("lanes") per node.
 //!
-//! Final reads are recorded in the history as operations of new processes. If a node does not answer, the read is
-//! retried until a deadline, and each attempt is recorded. A read for which there was never a connection is recorded as
-//! failed, so that the checkers see that the replica was not read. An error reply is not retried: it usually means that
-//! the node is not a replica of the key.
+//! The history records them as operations of new processes (logical clients). An unanswered read is retried until a
+//! deadline, and each attempt is recorded. A read that never got a connection is recorded as failed, so that checkers
+//! see that the replica was not read. An error reply is not retried: usually the node is just not a replica of the key.
 //!
-//! The deadline, `timeouts.final-reads`, defaults to the shorter of 15 s and `phases.quiesce`, at least the workload's
-//! timeout, plus eight times a client's startup time.
+//! The deadline is `timeouts.final-reads`. Its default is the shorter of 15 s and `phases.quiesce`, raised to the
+//! workload's timeout if that is longer, and then extended by eight times the time that a client needs to start.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
@@ -26,7 +26,7 @@ use crate::lock;
 
 /// Number of connections to each node: enough to hide the round trip, too few to cause load.
 const LANES: u32 = 4;
-/// How long to keep retrying a presumed follower, once it has rejected a read.
+/// How long reads are retried on a node that is believed to be a follower (not the leader), once it has rejected one.
 const FOLLOWER_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The parameters of final reads, which [`FinalReads::run`] executes.
@@ -50,7 +50,7 @@ pub struct FinalReads {
 pub struct UnansweredRead {
     /// Name of the node.
     pub node: String,
-    /// The key.
+    /// The key that was to be read.
     pub key: String,
     /// Why the read was given up.
     pub cause: String,
@@ -60,23 +60,22 @@ pub struct UnansweredRead {
 pub(crate) struct NodeOptions {
     /// Whether the node is expected to reject reads, so that they are retried only for [`FOLLOWER_TIMEOUT`].
     pub(crate) is_follower: bool,
-    /// The number of connections, if more than [`LANES`].
+    /// The number of connections to the node. A value below [`LANES`] is raised to it.
     pub(crate) lanes: u32,
     /// If set, no read is sent, and each is recorded with this error.
     pub(crate) skip_reason: Option<String>,
-    /// If set, the node's ordinary reads are recorded as replica reads, marked with this `version`.
+    /// If set, reads are recorded with this `version` as *replica reads*, which only checkers of the final state see.
     pub(crate) replica_read_marker: Option<&'static str>,
 }
 
 /// The reads that remain to be sent to one node, shared by its lanes.
 type Queue = Arc<Mutex<VecDeque<Invocation>>>;
 
-/// Returns the operation that follows a successful one on the same node, given its result.
+/// Given a successful read and its result, returns a further read to send to the same node, if one is needed.
 type FollowUp<'a> = &'a (dyn Fn(&Invocation, &Value) -> Option<Invocation> + Sync);
 
 impl FinalReads {
-    /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
-    /// that were not answered within `response_timeout`, in ascending order.
+    /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the unanswered reads, sorted.
     pub async fn run(self) -> Result<Vec<UnansweredRead>> {
         self.run_with(&|_, _| None, &BTreeMap::new()).await
     }
@@ -108,15 +107,15 @@ impl FinalReads {
         follow_up: FollowUp<'_>,
         options: NodeOptions,
     ) -> Result<Vec<UnansweredRead>> {
-        // A lane ends by its deadline, never by this channel. The sender must exist until then.
+        // `slot.client` takes a stop signal, but only the deadline ends a lane. So the sender is kept, and never used.
         let (_sender, mut never_stop) = watch::channel(false);
         let (name, mut last_error) = (node.0.clone(), None);
         let slot_with_timeout =
             |timeout| ClientSlot::new(vec![node.clone()], 0, self.connector.clone(), timeout);
         let (mut slot, mut timeout) = (slot_with_timeout(self.timeout), self.timeout);
-        let limit =
+        let time_limit =
             if options.skip_reason.is_some() { Duration::ZERO } else { self.response_timeout };
-        let (mut unanswered, mut deadline) = (Vec::new(), Instant::now() + limit);
+        let (mut unanswered, mut deadline) = (Vec::new(), Instant::now() + time_limit);
         let mut process = None;
         let next_read = || lock(&queue).pop_front();
         while let Some(invocation) = next_read() {
@@ -126,7 +125,7 @@ impl FinalReads {
                 let in_time = Instant::now() < deadline;
                 client = connected.ok().flatten().filter(|_| in_time).map(|(_, client)| client);
             }
-            // Recording the event reserves the process number, and there is no `await` before that, so it is unique.
+            // Recording the event reserves the process number. No `await` comes between, so no other lane can take it.
             let number = *process.get_or_insert_with(|| self.recorder.next_process_id());
             let mut event = invoke_event(number, &name, &invocation);
             if options.replica_read_marker.is_some() {
@@ -176,7 +175,6 @@ impl FinalReads {
         Ok(unanswered)
     }
 
-    /// Explains why the reads of a node were abandoned.
     fn give_up_reason(&self, last_error: Option<&str>) -> String {
         match last_error {
             Some(error) => format!("the node kept failing (`timeouts.final-reads`): {error}"),

@@ -1,4 +1,4 @@
-//! *Seals* a run directory when the run ends, which masks the secrets in its logs.
+//! *Seals* a run directory when the run ends: masks the secrets in its logs, and records which other files hold any.
 
 use std::path::Path;
 
@@ -6,12 +6,13 @@ use results::artifact;
 
 use super::RunObserver;
 
-/// Seals the run directory at this path when dropped. A failure is only a warning to the observer, so that it cannot
-/// replace the run's verdict or error.
+/// A guard that seals the run directory (its first field) when dropped. If that fails, it only warns the observer (its
+/// second field), so that the failure cannot replace the run's verdict or error.
 pub struct MaskSecretsOnDrop<'a>(pub &'a Path, pub &'a dyn RunObserver);
 
 impl Drop for MaskSecretsOnDrop<'_> {
     fn drop(&mut self) {
+        // No later process knows the secrets that `setup` commands exported, so the nodes' data is searched now too.
         let has_exported_secrets = !workloads::exported::environment().is_empty();
         let seal = if has_exported_secrets { artifact::seal_with_data } else { artifact::seal };
         if let Err(error) = seal(self.0) {

@@ -20,11 +20,11 @@ use crate::supervisor::Supervisor;
 /// Added to the required uptime, because the time until a node crashes varies.
 const UPTIME_MARGIN: Duration = Duration::from_secs(1);
 
-/// A wait, without faults, for restarted nodes to stay up.
+/// Watches the restarted nodes after all faults have healed, until each is *stable*: has stayed up for long enough.
 pub(crate) struct StabilityWatch {
     start: Instant,
-    was_announced: bool,
-    /// The nodes whose crash loop is recorded. That record may be a mere gap, so the other nodes are still watched.
+    has_announced_wait: bool,
+    /// The nodes whose crash loop is recorded. A gap does not end the wait, as another node may yet crash.
     looping_nodes: BTreeSet<String>,
 }
 
@@ -32,12 +32,12 @@ impl StabilityWatch {
     pub(crate) fn start() -> StabilityWatch {
         StabilityWatch {
             start: Instant::now(),
-            was_announced: false,
+            has_announced_wait: false,
             looping_nodes: BTreeSet::new(),
         }
     }
 
-    /// Returns whether every restarted node is stable or has a recorded crash loop, or there is no need to wait.
+    /// Whether each restarted node is stable or in a crash loop, or further waiting cannot change the verdict.
     pub(crate) async fn is_over(&mut self, supervisor: &mut Supervisor<'_>) -> Result<bool> {
         supervisor.record_crashes()?;
         let suite = &supervisor.run.plan.suite;
@@ -68,11 +68,11 @@ impl StabilityWatch {
         exits.iter().filter(|exit| exit.time > self.start).count()
     }
 
-    /// Returns a crash with the end of the node's log, if the node still exits repeatedly after `phases.quiesce`.
+    /// Returns a crash if the node has exited repeatedly during this wait, the last time after `phases.quiesce`.
     fn find_crash_loop(&self, supervisor: &Supervisor<'_>, name: &str) -> Option<Crash> {
         let exit = supervisor.cluster.nodes()[name].supervision.tolerated_exits.last()?;
         let is_late = exit.time > self.start + supervisor.run.plan.suite.phases.quiesce;
-        // One exit may be the late effect of a fault, such as a stale connection.
+        // One exit is no loop: it may be the late effect of a fault, such as a stale connection.
         (is_late && self.count_exits(supervisor, name) > 1).then(|| Crash {
             node: name.to_owned(),
             status: format!("{} in a crash loop, while no fault was active", exit.status),
@@ -81,7 +81,7 @@ impl StabilityWatch {
         })
     }
 
-    /// Records a crash loop as a violation, or as a gap if the node may be a periodic job or a peer is unhealthy.
+    /// Records a crash loop as a violation, or as a gap if the node may be a periodic job or another node lags behind.
     async fn record_crash_loop(
         &self,
         supervisor: &mut Supervisor<'_>,
@@ -98,6 +98,7 @@ impl StabilityWatch {
                 crash.node
             )));
         }
+        // A lagging or silent peer may explain the loop, unless that peer exits too or depends on the looping node.
         let mut peers = supervisor.cluster.probes();
         peers.retain(|name, _| {
             let dependencies = supervisor.cluster.nodes()[name].launch.depends_on.as_ref();
@@ -127,7 +128,7 @@ impl StabilityWatch {
         }
         let min_uptime = max_uptime * 3 / 2 + UPTIME_MARGIN;
         let is_stable = node.uptime().is_some_and(|uptime| uptime >= min_uptime);
-        if !is_stable && !std::mem::replace(&mut self.was_announced, true) {
+        if !is_stable && !std::mem::replace(&mut self.has_announced_wait, true) {
             run.progress.print_note(&format!(
                 "{name} was restarted, and must now stay up for {min_uptime:.0?}"
             ));

@@ -1,8 +1,8 @@
 //! Acts as the failover manager for primary-replica servers that do not elect a primary themselves.
 //!
-//! If a majority of the nodes has not reached the primary for a second, the most up-to-date node of that majority is
-//! promoted. Every other node is restarted as its replica once it can reach it. Until then, an old primary keeps
-//! answering its clients. A primary that is merely slow is not replaced, or a fault-free run could lose writes.
+//! If a fault cuts the primary off from a majority of the nodes for a second, the most up-to-date node of that majority
+//! is promoted. Every other node is restarted as a replica once it can reach the new primary. Until then, the old one
+//! keeps answering its clients. A slow primary is never replaced, because a fault-free run could then lose writes.
 //!
 //! Before the successor is chosen, the old primary is *fenced*: partitioned from the other nodes until it is a replica.
 //! Otherwise a replica could acknowledge a write that the new primary never sees. With synchronous replication nothing
@@ -29,6 +29,7 @@ pub(crate) struct Failover {
     /// The primary and its replicas.
     nodes: Vec<String>,
     primary: String,
+    /// Since when the primary has been out of reach of a majority. `None` while it is reachable.
     missing_since: Option<Instant>,
     /// The old primaries that are not replicas of the new primary yet, including the one that is being replaced.
     fenced: BTreeSet<String>,
@@ -36,14 +37,13 @@ pub(crate) struct Failover {
     pending_replicas: BTreeSet<String>,
     /// The restarted replicas that do not answer yet, because they are copying the primary's data.
     syncing: BTreeSet<String>,
-    /// A pending query for the roles of all nodes.
+    /// A background query that asks each node for its role: whether it is the primary, and how up to date it is.
     role_query: Option<JoinHandle<ReportedRoles>>,
     /// The node that is being promoted, and the task that promotes it.
     promotion: Option<(String, JoinHandle<Result<()>>)>,
 }
 
 impl Failover {
-    /// Begins with the first of `nodes` as the primary.
     pub(crate) fn new(nodes: Vec<String>, recorder: Recorder) -> Failover {
         Failover {
             recorder,
@@ -58,7 +58,7 @@ impl Failover {
         }
     }
 
-    /// Takes the first node that claims to lead as the primary.
+    /// Asks the nodes for their roles, and takes the first node that claims to be the primary.
     pub(crate) async fn find_primary(&mut self, cluster: &Cluster) {
         for name in &self.nodes {
             let role = cluster.nodes()[name].probe.role(cluster.timeouts.command()).await;
@@ -70,10 +70,10 @@ impl Failover {
 
     /// Whether no failover is in progress: the primary is reachable, and all running nodes replicate from it.
     pub(crate) fn is_settled(&self) -> bool {
-        let nodes = [&self.fenced, &self.pending_replicas, &self.syncing];
+        let waiting_nodes = [&self.fenced, &self.pending_replicas, &self.syncing];
         self.missing_since.is_none()
             && self.promotion.is_none()
-            && nodes.iter().all(|set| set.is_empty())
+            && waiting_nodes.iter().all(|set| set.is_empty())
     }
 
     /// Advances the failover by one step, without waiting for any node.
@@ -101,9 +101,9 @@ impl Failover {
         if self.promotion.is_some() {
             return Ok(());
         }
-        let mut nodes = cluster.probes();
-        nodes.retain(|name, _| self.nodes.contains(name));
-        let role_query = self.role_query.get_or_insert_with(|| spawn(query_roles(nodes)));
+        let mut probes = cluster.probes();
+        probes.retain(|name, _| self.nodes.contains(name));
+        let role_query = self.role_query.get_or_insert_with(|| spawn(query_roles(probes)));
         if !role_query.is_finished() {
             return Ok(());
         }

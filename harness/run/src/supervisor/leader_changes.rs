@@ -1,4 +1,4 @@
-//! Counts the leader changes since the faults began, for the report. The cluster's `Journal` logs each new leader.
+//! Counts the leader changes since the faults began, for the report. The `Journal` collects each new leader seen.
 
 use std::collections::VecDeque;
 
@@ -17,18 +17,18 @@ impl LeaderChanges {
         LeaderChanges { journal: journal.clone(), initial: Vec::new() }
     }
 
-    /// Discards the elections so far, and remembers which of `nodes` lead now.
+    /// Starts counting when the faults begin: discards earlier elections, and remembers which of `nodes` lead now.
     pub(crate) fn start(&mut self, nodes: Vec<String>) {
         self.journal.take_new_leaders();
         self.initial = nodes.into_iter().filter(|node| self.journal.leads(node)).collect();
     }
 
-    /// Returns the history note with the number of leader changes, or `None` if no leader was ever seen.
+    /// Returns the number of leader changes as an entry for the run's history, or `None` if no leader was ever seen.
     pub(crate) async fn summarize(&self, cluster: &Cluster) -> Option<Leaders> {
         if !cluster.watches_leaders() {
             return None;
         }
-        // Ask once more: an expensive `leader` check is polled rarely, and may have missed the last election.
+        // This query updates the journal. A costly `leader` check is polled rarely, and may have missed an election.
         leadership::query_roles(cluster.probes()).await;
         let LeaderChanges { journal, initial } = self;
         let later = journal.take_new_leaders();
@@ -44,7 +44,7 @@ impl LeaderChanges {
     }
 }
 
-/// Counts the `claims` of leadership by nodes that are not among the `leaders`. Each replaces the oldest leader.
+/// Counts how often a new node claims leadership. There may be several `leaders`; a new one displaces the oldest.
 fn count_changes<T: PartialEq>(mut leaders: VecDeque<T>, claims: impl Iterator<Item = T>) -> u64 {
     let mut changes = 0;
     for node in claims {

@@ -1,8 +1,8 @@
-//! Keeps the clients running after the last fault until the cluster has been available for all of `phases.recovery`.
-//! The cluster is available again when each workload has had a success since the last fault, and so has each node that
-//! clients are pinned to, if it is a "peer": one of several that served concurrently before the faults. Other peers,
-//! and individual kinds of operations, are waited for only while clients keep trying them, because they may be rarely
-//! used. The probes at the end of the run cover the rest.
+//! Keeps the clients running after the last fault until the cluster has been available for all of `phases.recovery`. It
+//! is available once each workload has had a success since the last fault, in the whole cluster and on each *peer*: one
+//! of several nodes that served concurrently before the faults. A peer to which no client is pinned, and a single kind
+//! of operation, may be rarely used, so they are awaited only while clients keep trying them. Test requests that the
+//! harness sends at the end of the run cover whatever was not awaited.
 
 use std::time::Duration;
 
@@ -40,11 +40,11 @@ pub(crate) struct ExpectedTraffic<'a> {
 }
 
 impl TimelineRunner<'_, '_> {
-    /// Waits while the cluster is unavailable and clients are blocked on requests from before the last heal, whose
-    /// replies a simulated power loss may have dropped. Only their timeout frees them, so this is not recovery time.
+    /// Waits while the cluster is unavailable and clients still await replies from before the last fault ended. A power
+    /// loss may have dropped those replies, so only the clients' timeout frees them. That is not the cluster's delay.
     pub(super) async fn await_blocked_clients(&mut self) -> Result<()> {
         let run = self.run;
-        // Only faults that intercept the disk simulate a power loss.
+        // Every fault that simulates a power loss has the tag `InterceptsDisk`.
         let loses_replies =
             run.plan.faults.iter().any(|it| it.act.has_tag(FaultTag::InterceptsDisk));
         if !(loses_replies && run.plan.suite.expects_recovery() && self.may_extend()) {
@@ -70,7 +70,7 @@ impl TimelineRunner<'_, '_> {
     /// not become available in time. Stops early after a crash, or if a membership change outlasts its planned end.
     pub(super) async fn extend_recovery(&mut self, timer: &RecoveryTimer) -> Result<bool> {
         let suite = &self.run.plan.suite;
-        let length = suite.phases.recovery;
+        let recovery_length = suite.phases.recovery;
         if self.run.plan.faults.is_empty()
             || !self.run.plan.script.is_empty()
             || !suite.expects_recovery()
@@ -85,10 +85,9 @@ impl TimelineRunner<'_, '_> {
             && !self.supervisor.scheduler.has_overdue_fault()
         {
             match RecoveryState::current(self.supervisor, &self.workers) {
-                RecoveryState::AvailableSince(time) => {
-                    let end = self.run.recorder.clock().started_at()
-                        + Duration::from_nanos(time)
-                        + length;
+                RecoveryState::AvailableSince(nanos) => {
+                    let run_start = self.run.recorder.clock().started_at();
+                    let end = run_start + Duration::from_nanos(nanos) + recovery_length;
                     if Instant::now() >= end {
                         break;
                     }
@@ -109,11 +108,11 @@ impl TimelineRunner<'_, '_> {
         Ok(true)
     }
 
-    /// Records that the clients stop before `operation` has succeeded again. If `timeouts.recovery` ran out, this is an
-    /// evidence gap, which makes the run Unknown, unless the clients may just be unable to reach a new leader.
+    /// Records that the clients stop before `operation` has succeeded again. A timeout is recorded as a *gap*, which
+    /// makes the verdict Unknown, unless the clients may use only some nodes, and so may just have missed a new leader.
     fn record_missing_traffic(&self, operation: &str, has_timed_out: bool) -> Result<()> {
         let suite = &self.run.plan.suite;
-        let is_restricted = |config| !self.supervisor.members_by_placement(config).1.is_empty();
+        let is_restricted = |load| !self.supervisor.members_by_placement(load).1.is_empty();
         let may_miss_leader =
             suite.cluster.supports(Capability::Leader) && suite.workloads.iter().any(is_restricted);
         let text = format!("the clients stopped before any {operation} succeeded again");
@@ -143,11 +142,8 @@ impl RecoveryState {
             let window = run.plan.suite.workloads[index].timeout + RETRY_PAUSE_MAX;
             let recent_since = run.recorder.clock().now().saturating_sub(window.as_nanos() as u64);
             let traffic = ExpectedTraffic { nodes: &nodes, pinned, recent_since };
-            latest =
-                latest.max(traffic.recovery(
-                    workload.describe().keyspace,
-                    &run.availability.stats_of(&**workload),
-                ));
+            let stats = run.availability.stats_of(&**workload);
+            latest = latest.max(traffic.recovery(workload.describe().keyspace, &stats));
         }
         latest
     }

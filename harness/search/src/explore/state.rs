@@ -1,4 +1,5 @@
-//! The state of `schism explore`, saved in `explore.json` so that an exploration can be resumed, sharded and merged.
+//! The state of `schism explore`, which runs random suites to find bugs. It is saved in the exploration's directory,
+//! `home`, so that an exploration can be resumed, or split into *shards* (parallel processes) that are merged later.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -18,21 +19,21 @@ use super::run_numbers::RunNumbers;
 use super::space::{Choices, InitialRuns, SearchSpace, SuiteGenerator};
 use crate::migration::exploration as migration;
 
-/// The version of the file format.
+/// The version of the format of `explore.json`.
 const FORMAT: u64 = 3;
 
 /// The content of `explore.json`.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ExplorationState {
-    /// The results of the runs in this directory. Only the list of bugs also includes those of `base`.
+    /// The results of the runs in this directory. In a shard, the list of bugs also has those inherited from `base`.
     pub results: Exploration,
     /// The suites and faults from which runs are generated.
     pub(super) space: SearchSpace,
     #[serde(flatten)]
     pub(super) numbers: RunNumbers,
-    /// For each coverage mark, the choices of runs that reached it, including runs of `base`.
+    /// For each coverage mark (such as a log line), the random choices of runs that reached it, including `base`'s.
     pub(super) corpus: Corpus,
-    /// The IDs of the invocations whose runs `results` counts. A merge uses them to count no run twice.
+    /// One ID for each invocation of `schism explore` that `results` covers, so that a merge counts no run twice.
     #[serde(default)]
     pub(super) calls: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -43,10 +44,10 @@ pub struct ExplorationState {
 }
 
 impl ExplorationState {
-    /// The name of the file in the exploration's directory.
+    /// The name of the state file.
     pub const FILE: &str = "explore.json";
 
-    /// Returns the state of an exploration without runs.
+    /// Returns the state of an exploration that has no runs yet.
     pub fn new(space: SearchSpace, seed: u64, shard: Option<Shard>) -> ExplorationState {
         ExplorationState {
             results: Exploration { name: space.name(), seed, ..Exploration::default() },
@@ -67,7 +68,7 @@ impl ExplorationState {
         Ok(state)
     }
 
-    /// Reads the state in `home`. This machine need not be able to run its suites.
+    /// Reads the state in `home`. Unlike [`Self::load`], it does not check that this machine can run the suites.
     pub(super) fn read(home: &Path) -> Result<ExplorationState> {
         #[derive(Deserialize)]
         struct Header {
@@ -104,7 +105,8 @@ impl ExplorationState {
         Ok(self.results.write(home)?)
     }
 
-    /// Draws the next run, and returns it with its number.
+    /// Draws the next run, and returns its number, plan and random choices. The first runs follow the fixed *recipes*
+    /// (lists of choices) of `initial_runs`. Later runs may mutate the recipe of a `parent` run from the corpus.
     pub(super) fn generate_run(
         &mut self,
         initial_runs: &InitialRuns,

@@ -23,8 +23,8 @@ pub(super) fn command_or_shell(argv: &[OsString]) -> Command {
     command
 }
 
-/// Runs `command` until it exits or the control `connection` closes. `attachment` is the cluster's reply on how to
-/// reach it: its network, the nodes' addresses, which of them serve clients, and variables for the environment.
+/// Runs `command` until it exits or `connection`, the socket to the process that runs the cluster, closes. `attachment`
+/// is that process's reply on how to reach the cluster: its network, its nodes, and environment variables to set.
 pub(super) fn run_attached(
     command: &mut Command,
     client: &ControlClient,
@@ -42,16 +42,16 @@ fn set_node_variables(command: &mut Command, attachment: &ConnectionInfo) {
     let ConnectionInfo { nodes, serving, run_directory, .. } = attachment;
     for (name, address) in nodes {
         let name = name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        // Nodes are named after Compose services, and must not overwrite reserved variables such as `SCHISM_CLUSTER`.
+        // A node may have any name, such as `log`, but must not overwrite a reserved variable such as `SCHISM_LOG`.
         if !["CLUSTER", "SOCKETS", "RUN", "LOG"].contains(&name.as_str()) {
             command.env(format!("SCHISM_{name}"), address.to_string());
         }
         command.env(format!("SCHISM_{name}_HOST"), address.ip().to_string());
         command.env(format!("SCHISM_{name}_PORT"), address.port().to_string());
     }
-    let serving = nodes.iter().filter(|(name, _)| serving.contains(name));
-    command.env("SCHISM_NODE_NAMES", serving.clone().map(|(name, _)| name).join(","));
-    command.env("SCHISM_NODES", serving.map(|(_, address)| address).join(","));
+    let serving_nodes = nodes.iter().filter(|(name, _)| serving.contains(name));
+    command.env("SCHISM_NODE_NAMES", serving_nodes.clone().map(|(name, _)| name).join(","));
+    command.env("SCHISM_NODES", serving_nodes.map(|(_, address)| address).join(","));
     command.env("SCHISM_RUN_DIRECTORY", run_directory);
 }
 

@@ -8,13 +8,13 @@ use store_cli::{Failure, HARNESS_FAILED};
 
 use crate::output::print_text;
 
-/// Prints the result of every check. Returns 0 if clusters can run on this machine, else 255.
+/// Prints the result of every probe (a test of one feature). Returns exit code 0 if clusters can run here, else 255.
 pub(crate) fn doctor() -> Result<u8, Failure> {
-    let probes = probe();
+    let sandbox_probes = probe();
     let mut optional = vec![probe_pidfd_getfd()];
     optional.extend(vm::Tools::probe());
-    // The last check is the overall result, which is printed after the optional ones.
-    let (required, conclusion) = probes.split_at(probes.len() - 1);
+    // The last of `sandbox_probes` is the overall conclusion, so it is printed after the optional probes.
+    let (required, conclusion) = sandbox_probes.split_at(sandbox_probes.len() - 1);
     for probe in &[required, &optional, conclusion].concat() {
         match &probe.outcome {
             Outcome::Ok(detail) => print_text(&format!("ok      {:<24} {detail}", probe.name))?,
@@ -25,7 +25,7 @@ pub(crate) fn doctor() -> Result<u8, Failure> {
             }
         }
     }
-    Ok(if is_healthy(&probes) { 0 } else { HARNESS_FAILED })
+    Ok(if is_healthy(&sandbox_probes) { 0 } else { HARNESS_FAILED })
 }
 
 /// Probes `pidfd_getfd`, which the fault `reset` uses to duplicate a server's sockets and reset their connections.

@@ -1,4 +1,4 @@
-//! `schism suites`: lists the suites that are compiled into this program, or prints one as YAML.
+//! `schism suites`: lists the suites (test definitions) that are compiled into this program, or prints one as YAML.
 
 use clap::Args;
 use itertools::Itertools as _;

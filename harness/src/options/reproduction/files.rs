@@ -1,4 +1,5 @@
-//! Collects the files of a saved failure into a *bundle*: an archive with which another machine can replay it.
+//! Collects the files of a saved failure into a *bundle*: an archive with which another machine can replay it. The
+//! failure is a run's plan, a QEMU recording of a run, or a *crash state*: the files that a simulated crash has left.
 
 use std::path::PathBuf;
 
@@ -27,7 +28,7 @@ impl RecordedRun {
         SecretScanner::new(&self.path).map_err(Failure::usage)
     }
 
-    /// Collects the bundle's files and the absolute paths `includes`. A QEMU recording needs `with_recording`.
+    /// Collects the run's files, those at the absolute paths `includes`, and, if `with_recording`, the QEMU recording.
     pub(crate) fn to_bundle(
         &self,
         includes: &[PathBuf],

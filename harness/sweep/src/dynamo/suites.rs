@@ -1,8 +1,9 @@
 //! Generates the suites that `schism sweep dynamo` runs, one for each cell of a grid of clusters (rows) and faults.
 //!
 //! The experiments are *freshness* (stale reads without faults), *availability* under each fault, and *carts* (whether
-//! items added to a shopping cart are lost). A [`Keyspace`] is one setting of R and W in one experiment, and gets its
-//! own workload. An experiment's settings share a cluster, unless R and W are variables of the user's suite.
+//! items added to a shopping cart are lost). A [`Keyspace`] is one *setting* of the read and write quorums, R and W, in
+//! one experiment, and gets its own workload. An experiment's settings share a cluster, unless R and W are variables of
+//! the user's suite. A *preset* is a fault that `--fault` names, as opposed to one written in YAML.
 
 use std::time::Duration;
 
@@ -22,14 +23,14 @@ use crate::grid::heading;
 use crate::prediction::Prediction;
 use crate::{Fault, FaultSelection, Grid};
 
-/// The freshness experiment lasts this many fault durations, on the bundled store and on external targets.
+/// The freshness experiment lasts this many times as long as a fault: on the bundled store, and on external targets.
 const FRESHNESS_FACTOR: u32 = 8;
 const EXTERNAL_FRESHNESS_FACTOR: u32 = 5;
 /// Operations per second on one shopping cart, which is one key of the `set` workload.
 const CART_RATE: u32 = 10;
 /// Linearizability is not checked, because last-write-wins violates it at any R and W.
 const REGISTER_CHECKERS: [&str; 3] = ["stale-reads", "lost-writes", "convergence"];
-/// JIT warm-up for external servers.
+/// How long external servers work before measurements count, so that their JIT compilers have warmed up.
 const EXTERNAL_WARM_UP: Duration = Duration::from_secs(8);
 const QUIESCE: Duration = Duration::from_secs(30);
 
@@ -48,7 +49,7 @@ impl Experiments<'_> {
             let setting = row.keyspaces[0];
             let suite = self.base_suite(setting)?;
             if self.quorum_control == QuorumControl::Variables {
-                // Two settings must not give equal clusters.
+                // If two settings give the same cluster, the suite ignores `r` or `w`, so the rows cannot differ.
                 let same_cluster =
                     clusters.iter().find(|(_, other)| other.cluster == suite.cluster);
                 let label = same_cluster.map_or(setting.quorum_label(), |(label, _)| label.clone());
@@ -67,11 +68,11 @@ impl Experiments<'_> {
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
                 let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
                 if !self.is_lightweight() {
-                    // Latencies count after the warm-up. With a fault, its second half counts as the baseline.
+                    // `cell.warm_up` is not measured. With a fault, the phase's second half is measured as a baseline.
                     cell.warm_up =
                         cell.suite.phases.warm_up / if fault == Fault::None { 1 } else { 2 };
                 }
-                // With a preset fault, `crate::theory` derives the expected verdicts. Otherwise they are listed here.
+                // `crate::theory` derives the expected verdicts from `cell.preset`. Other cells must list their own.
                 if self.uses_store_keyspaces() && setup.datacentres.is_empty() {
                     cell.preset = Some(fault);
                 } else {
@@ -90,8 +91,7 @@ impl Experiments<'_> {
                 Experiment::Availability => it.quorum(),
                 _ => "carts",
             };
-            let is_own_row = self.quorum_control == QuorumControl::Variables;
-            if is_own_row {
+            if self.quorum_control == QuorumControl::Variables {
                 format!("{experiment} {}", it.quorum_label())
             } else {
                 experiment.to_owned()
@@ -156,7 +156,7 @@ impl Experiments<'_> {
                 _ => columns.push((name, column)),
             }
         }
-        // Carts use only the last column. With data centres, that kills the last one, so a majority remains.
+        // Carts run only the last column. If each column kills a data centre, the last one leaves a majority alive.
         if keyspace.is_cart() {
             columns.drain(..columns.len() - 1);
         }

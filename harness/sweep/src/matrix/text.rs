@@ -10,13 +10,12 @@ use results::sweep::Expected;
 use crate::prediction::Prediction;
 use crate::{Cell, CellTally, Grid};
 
-/// Prefix of results that theory did not predict.
 const MISMATCH_MARK: &str = "!!";
 
 const LEGEND: &str =
     "✓ held, ✗ violated, ? unknown, ~ no prediction, · not run; !! not as predicted";
 
-/// Formats `tallies`, whose keys are indexes into `grid.cells`. Rows without results are left out.
+/// Formats `tallies`: the results of the runs of each cell, by its index in `grid.cells`. Omits rows without results.
 pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
     let columns = grid.faults.iter().map(|fault| fault.name.as_str());
     let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
@@ -41,10 +40,11 @@ fn format_cell(cell: &Cell, tally: Option<&CellTally<'_>>) -> String {
     }
 }
 
-/// Formats the result of one property: `LIN✗`, or `!!LIN✓` if a violation was predicted.
+/// Formats one property, such as `LIN` (linearizability): `LIN✗` if violated as predicted, `!!LIN✓` if it held instead.
 fn format_property(tally: &CellTally<'_>, prediction: &Prediction) -> String {
     let property = &prediction.property;
     let mark = if tally.is_violated(prediction) { '✗' } else { '✓' };
+    // This verdict is about the prediction: `Valid` means that the runs confirmed it, even if it was of a violation.
     match tally.agreement_with(prediction) {
         Verdict::Valid => format!("{property}{mark}"),
         Verdict::Invalid => format!("{MISMATCH_MARK}{property}{mark}"),

@@ -11,15 +11,15 @@ use plan::suite::{ValidationError, ValidationResult, yaml_path};
 
 use super::{TemplateVariables, Templates, YamlTarget};
 
-type Strings = BTreeMap<String, String>;
+type EnvVars = BTreeMap<String, String>;
 
 impl YamlTarget {
-    /// Returns the variables of the target and all its roles. If several define the same name, the first definition
-    /// wins, and each role's value is also available as `ROLE_NAME`. Addresses are listed in the order of `variables`.
+    /// Returns the variables of the target and all its roles. If several define one name, the first wins, and each
+    /// role's is also set with a prefix: `CACHE_URL` for `URL` of `cache`. Addresses keep their order in `variables`.
     pub(super) fn render_connection(
         &self,
         variables: &TemplateVariables,
-    ) -> ValidationResult<Strings> {
+    ) -> ValidationResult<EnvVars> {
         let roles = &self.description.roles;
         let serves_clients = |node: &str| match self.role_index(node) {
             Some(index) => roles[index].serves_clients(),
@@ -30,7 +30,7 @@ impl YamlTarget {
         for (index, role) in roles.iter().enumerate() {
             let prefix = role.name.to_ascii_uppercase().replace('-', "_");
             let mut templates = self.role_descriptions[index].connection.clone();
-            if role.like.is_some() && is_variable(&format!("_{prefix}")) {
+            if role.like.is_some() && is_env_name(&format!("_{prefix}")) {
                 templates.insert(format!("SCHISM_{prefix}_NODES"), "{{addresses}}".to_owned());
             }
             let is_member = |node: &str| role.nodes.iter().any(|name| name == node);
@@ -42,10 +42,10 @@ impl YamlTarget {
             role_values
                 .extend(strings.into_iter().map(|(name, value)| (prefix.clone(), name, value)));
         }
-        let counts =
+        let definition_counts =
             all.keys().chain(role_values.iter().map(|(_, name, _)| name)).cloned().counts();
         for (prefix, name, value) in role_values {
-            if counts[&name] > 1 {
+            if definition_counts[&name] > 1 {
                 all.insert(format!("{prefix}_{name}"), value.clone());
             }
             all.entry(name).or_insert(value);
@@ -53,14 +53,14 @@ impl YamlTarget {
         Ok(all)
     }
 
-    /// Renders `templates` with the addresses of the nodes that `is_member` selects. Without any, the result is empty.
+    /// Renders `templates` with the addresses of the nodes that `is_member` selects. No nodes give no variables.
     fn render_for(
         &self,
-        templates: &Strings,
+        templates: &EnvVars,
         variables: &TemplateVariables,
         is_member: &dyn Fn(&str) -> bool,
-    ) -> ValidationResult<Strings> {
-        if let Some(name) = templates.keys().find(|name| !is_variable(name)) {
+    ) -> ValidationResult<EnvVars> {
+        if let Some(name) = templates.keys().find(|name| !is_env_name(name)) {
             let message = "must consist of letters, digits and `_`, and not begin with a digit";
             let path = yaml_path!["target", "connection", name.as_str()];
             return Err(ValidationError::at(path, message));
@@ -68,7 +68,7 @@ impl YamlTarget {
         let nodes = variables.members.iter().chain(&variables.support_nodes);
         let nodes = nodes.filter(|member| is_member(&member.node)).collect_vec();
         let Some(first) = nodes.first().filter(|_| !templates.is_empty()) else {
-            return Ok(Strings::new());
+            return Ok(EnvVars::new());
         };
         let addresses =
             nodes.iter().map(|member| SocketAddr::new(member.ip, self.port_of(&member.node)));
@@ -86,7 +86,7 @@ impl YamlTarget {
     }
 }
 
-fn is_variable(name: &str) -> bool {
+fn is_env_name(name: &str) -> bool {
     name.starts_with(|c: char| !c.is_ascii_digit())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }

@@ -14,13 +14,13 @@ impl YamlTarget {
     /// Returns the renderer for one node, with `variables` plus those for replica placement and connection strings.
     pub(super) fn templates(&self, variables: TemplateVariables) -> Templates {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
-        let members = variables.clone().scoped_to_own_cluster(&groups).members.len();
-        let replicas = self.description_of(&variables.node).replicas;
-        let replicas = replicas.map_or(members, |count| count.min(members));
-        // An error is ignored here, because `validate_templates` has already reported it.
+        let member_count = variables.clone().scoped_to_own_cluster(&groups).members.len();
+        let configured_replicas = self.description_of(&variables.node).replicas;
+        let replicas = configured_replicas.map_or(member_count, |count| count.min(member_count));
+        // A *ready-made* role runs a built-in target (`like`). `validate_templates` has already reported any error.
         let connection = self.has_ready_made_roles().then(|| self.render_connection(&variables));
-        let own = variables.datacentres.iter().find(|(_, nodes)| nodes.contains(&variables.node));
-        let datacentre = own.map_or("", |(name, _)| name);
+        let site = variables.datacentres.iter().find(|(_, nodes)| nodes.contains(&variables.node));
+        let datacentre = site.map_or("", |(name, _)| name);
         let replicas_by_datacentre = spread_replicas(&variables.datacentres, replicas);
         let placement = context! { replicas, datacentre, replicas_by_datacentre };
         let templates = Templates::new(&groups, variables).with_variables(placement);
@@ -54,6 +54,7 @@ impl YamlTarget {
         for node in self.example_nodes() {
             self.render_launch(self.example_variables(node), None).map_err(|mut error| {
                 if let Some(index) = self.role_index(node) {
+                    // Turns the error's path `target.KEY` into `target.roles[index].KEY`.
                     error.path.splice(1..1, ["roles".into(), index.into()]);
                 }
                 error
@@ -64,7 +65,7 @@ impl YamlTarget {
         templates.render_command("setup", &self.description.setup).map(drop)
     }
 
-    /// Whether the launch of `node` depends on the variable `{{program}}`, so that its binary can be replaced.
+    /// Whether `{{program}}` affects how `node` starts, so that an upgrade can replace its binary.
     pub(super) fn starts_program(&self, node: &str) -> bool {
         let launch = |program| {
             let launch = self.render_launch(self.example_variables(node), program).ok()?;
@@ -74,7 +75,7 @@ impl YamlTarget {
     }
 }
 
-/// Renders the launch. Also renders the templates that are used only later, to report their errors early.
+/// Renders the launch. The checks, `setup` and `promote` run later, but are rendered too, to report errors early.
 fn render(templates: &Templates, target: &Description) -> ValidationResult<Launch> {
     if target.stop_timeout.is_some_and(|timeout| timeout.is_zero()) {
         return Err(ValidationError::new("target.stop-timeout", "must be greater than zero"));
@@ -93,14 +94,11 @@ fn render(templates: &Templates, target: &Description) -> ValidationResult<Launc
     }
     templates.render_command("setup", &target.setup)?;
     templates.render_command("promote", &target.promote)?;
+    let render_metrics_url = |url: &String| templates.render_text("metrics", url);
     Ok(Launch {
         environment: templates.render_map("environment", &target.environment)?,
         files: templates.render_map("files", &target.files)?,
-        metrics: target
-            .metrics
-            .as_ref()
-            .map(|url| templates.render_text("metrics", url))
-            .transpose()?,
+        metrics: target.metrics.as_ref().map(render_metrics_url).transpose()?,
         program: target.program.clone(),
         version: templates.render_command("version", &target.version)?,
         stop_signal: target.stop_signal,

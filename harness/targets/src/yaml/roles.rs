@@ -28,6 +28,7 @@ impl YamlTarget {
                 volume: description.volume.clone(),
                 can_replace_program: true,
                 program: description.program.clone(),
+                // A role is *ready-made* if its key `like` names a built-in target for its nodes to run.
                 ready_made: role.and_then(|role| role.like.as_ref()).map(|_| ReadyMadeRole {
                     can_query_role: description
                         .client
@@ -49,7 +50,7 @@ impl YamlTarget {
         self.role_index(node).map_or(&self.description, |index| &self.role_descriptions[index])
     }
 
-    /// Returns the settings of each role, or else those of the target.
+    /// Returns the settings of each role. A target without roles has one entry: its own settings.
     pub(super) fn node_descriptions(&self) -> &[Description] {
         let roles = &self.role_descriptions[..];
         if roles.is_empty() { std::slice::from_ref(&self.description) } else { roles }
@@ -67,7 +68,7 @@ impl YamlTarget {
     }
 
     pub(super) fn validate_roles(&self) -> ValidationResult {
-        if let Some(index) = self.role_descriptions.iter().position(|keys| !keys.has_command()) {
+        if let Some(index) = self.role_descriptions.iter().position(|role| !role.has_command()) {
             let message = "needs `start`, because the target has none";
             return Err(ValidationError::at(yaml_path!["target", "roles", index], message));
         }
