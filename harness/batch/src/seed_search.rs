@@ -1,4 +1,5 @@
-//! Reruns a suite with new seeds until an expected violation is found, for `schism matrix` and `schism selftest`.
+//! Reruns a suite with new seeds, for `schism matrix` and `schism selftest`. If the suite is expected to violate a
+//! property, the search runs until it finds the violation or times out. Otherwise it makes a fixed number of runs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,22 +14,22 @@ use super::{RunOutcome, Seeds};
 
 /// The settings that all searches of a command share.
 pub struct SeedSearch {
-    /// The first seed, and how many runs test a property that should hold.
+    /// The seeds for a suite that is expected to pass. A search for a violation starts at the first of them.
     pub seeds: Seeds,
     /// How long one suite is searched for an expected violation.
     pub timeout: Duration,
     /// The parent of all run directories. A suite's runs are kept only if its result is unexpected.
     pub runs_dir: PathBuf,
-    /// Starts and stops the runs.
+    /// Executes each run in a process of its own.
     pub executor: Executor,
 }
 
 /// The results of one suite's runs so far, which decide whether its search continues.
 pub trait SearchProgress {
-    /// Returns `None` when further runs are useless.
+    /// Returns the next run to make, or `None` if the search is over.
     fn next_run(&self, search: &SeedSearch) -> Option<NextRun>;
 
-    /// Adds the result of the run with `seed`.
+    /// Records the outcome of the run with `seed`.
     fn record(&mut self, seed: u64, outcome: &RunOutcome);
 
     /// Whether the results match the expectation, so that their files can be removed.
@@ -44,7 +45,7 @@ pub trait SearchProgress {
 pub struct NextRun {
     /// The seed of its plan.
     pub seed: u64,
-    /// The name of its run directory, below that of the search.
+    /// The name of the run's directory within the `output_dir` of [`SeedSearch::run_until_done`].
     pub directory_name: String,
 }
 
@@ -62,7 +63,7 @@ impl SeedSearch {
                 Ok(outcome) => progress.record(seed, &outcome),
                 Err(error) if error.is::<Cancelled>() && progress.is_conclusive() => break,
                 Err(error) => {
-                    // The directory is empty if the stopped run was the only one.
+                    // This removes the directory only if it is empty, so the results of earlier runs are kept.
                     let _ = fs::remove_dir(output_dir);
                     return Err(error);
                 }

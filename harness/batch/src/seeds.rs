@@ -20,7 +20,7 @@ impl Seeds {
         Seeds { first: seed, last: seed }
     }
 
-    /// Returns `count` seeds from `first` on, which may wrap around. *Requires* at least one.
+    /// Returns `count` seeds starting at `first`. After `u64::MAX` they continue at 0. *Requires* `count >= 1`.
     pub fn starting_at(first: u64, count: u64) -> Seeds {
         Seeds { first, last: first.wrapping_add(count - 1) }
     }

@@ -1,7 +1,7 @@
 //! Describes what `schism bisect` and `schism compare` run: a suite, plan or benchmark, and a build of its server.
 //!
-//! For an external target, the build's path replaces `program` in a copy of the file. The bundled store is part of
-//! schism, so its build is another `schism` binary, which then performs the whole run.
+//! To select a build of an external server, this module copies the file and sets `cluster.target.program` in the copy.
+//! The bundled store is part of schism, so a build of it is another `schism` binary, which performs the whole run.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -27,10 +27,10 @@ pub struct RunSubject {
     options: Vec<OsString>,
 }
 
-/// The parsed file.
+/// The parsed content of a subject's file.
 #[derive(Clone)]
 pub enum SubjectFile {
-    /// A suite, which each seed resolves to another plan.
+    /// A suite. Each seed turns it into a different plan.
     Suite(Suite),
     /// A plan, which has its own seed.
     Plan(Plan),
@@ -39,7 +39,7 @@ pub enum SubjectFile {
 }
 
 impl RunSubject {
-    /// Returns the subject that `source` names, to run with the current build.
+    /// Returns a subject that runs with the current build. `document` was parsed from the file or suite `source`.
     pub fn new(source: &str, document: SubjectFile) -> RunSubject {
         RunSubject { source: source.into(), document, program: None, options: Vec::new() }
     }
@@ -58,7 +58,7 @@ impl RunSubject {
         suite
     }
 
-    /// Returns the command of `schism` that runs it.
+    /// Returns the `schism` subcommand that runs this kind of file.
     pub fn subcommand(&self) -> &'static str {
         match self.document {
             SubjectFile::Suite(_) => "run",
@@ -67,8 +67,8 @@ impl RunSubject {
         }
     }
 
-    /// Returns this subject with `build` as its server. If that needs a changed file, it is written to `copy`.
-    pub fn with_build(&self, build: &Path, copy: PathBuf) -> Result<RunSubject> {
+    /// Returns this subject with `build` as its server. For an external server, writes the edited file to `copy_path`.
+    pub fn with_build(&self, build: &Path, copy_path: PathBuf) -> Result<RunSubject> {
         let mut document = self.document.clone();
         let (SubjectFile::Suite(suite)
         | SubjectFile::Plan(Plan { suite, .. })
@@ -90,17 +90,17 @@ impl RunSubject {
         );
 
         match &mut document {
-            SubjectFile::Suite(suite) => write_text(&to_yaml_without_ignored(suite)?, &copy),
-            SubjectFile::Plan(plan) => write_yaml(plan, &copy),
+            SubjectFile::Suite(suite) => write_text(&to_yaml_without_ignored(suite)?, &copy_path),
+            SubjectFile::Plan(plan) => write_yaml(plan, &copy_path),
             SubjectFile::Benchmark(suite, file) => {
                 file["cluster"] = serde_yaml::from_str(&serde_yaml::to_string(&suite.cluster)?)?;
-                write_yaml(file, &copy)
+                write_yaml(file, &copy_path)
             }
         }?;
-        Ok(RunSubject { source: copy, document, program: None, options: self.options.clone() })
+        Ok(RunSubject { source: copy_path, document, program: None, options: self.options.clone() })
     }
 
-    /// Returns the command line of a run with `seed` below `directory`. A plan ignores `seed`, because it has its own.
+    /// Returns the job for one run with `seed`, which writes its results below `directory`. A plan keeps its own seed.
     pub fn job(&self, seed: u64, directory: PathBuf) -> Job {
         let mut arguments = vec![self.subcommand().into(), self.source.clone().into()];
         arguments.extend(self.options.iter().cloned());

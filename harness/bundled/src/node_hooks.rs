@@ -1,4 +1,4 @@
-//! Injects faults inside a node of the bundled store: its clock and file layer follow the harness's control files.
+//! Runs inside a bundled-store node, and replaces its clock and file system with versions that can simulate faults.
 
 use std::io;
 use std::path::Path;
@@ -10,7 +10,7 @@ use store::clock::Clock;
 use store::storage::lsm::vfs::Vfs;
 use store_cli::TestHooks;
 
-/// Connects a node to the control files that faults write.
+/// Creates that clock and file system. Each reads the current faults from the path `control`, which the harness writes.
 pub struct NodeHooks;
 
 impl TestHooks for NodeHooks {

@@ -1,6 +1,6 @@
 //! The nodes under test. Each is a child process: in a network namespace, behind TCP relays, or on a remote host.
 //!
-//! [`Cluster`] starts nodes, and injects and heals faults; the nemesis decides when and where. *Tested* nodes receive
+//! [`Cluster`] starts nodes, and injects and heals faults; its caller decides when and where. *Tested* nodes receive
 //! faults, unlike support services and one-off jobs. A *spare* is a tested node that is stopped until it joins the
 //! cluster. Each node leaves its configuration, log and data in `nodes/<id>/` of the run directory.
 
@@ -66,7 +66,7 @@ use crate::tasks::join_all;
 
 /// How long a node may take to answer a new client.
 const READY_CHECK_TIMEOUT: Duration = Duration::from_millis(250);
-/// A leader stops after its followers. Otherwise it may pick one as its successor, and wait for it in vain.
+/// A shutdown stops the leader this long after the followers, or it might try to hand over to one that is stopping.
 const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
 
 /// How the process of each node ended. `None`: it was not running.
@@ -75,11 +75,10 @@ pub type ExitsByNode = BTreeMap<String, Option<ExitEvidence>>;
 /// Controls the processes of all nodes, and gives access to their [links](Cluster::links) and [disks](Cluster::disk).
 pub struct Cluster {
     links: Links,
-    /// All nodes, also those that get no faults.
     nodes: BTreeMap<String, Node>,
-    /// The plan of this run.
+    /// The suite and all random choices of this run.
     pub plan: Arc<Plan>,
-    /// The groups of tested nodes.
+    /// The tested nodes, grouped by role. `all_groups` also has the groups of support services and jobs.
     pub groups: Arc<[NodeGroup]>,
     all_groups: Arc<[NodeGroup]>,
     /// The system under test.
@@ -88,14 +87,15 @@ pub struct Cluster {
     pub hosts_file: String,
     /// The `timeouts` of the suite.
     pub timeouts: Timeouts,
-    /// The nodes that had a disk fault, and are still watched for reading their data back from outside that disk.
+    /// The nodes that had a disk fault. They are watched for reading data from outside their data directory, because
+    /// disk faults cannot reach such data (see [`off_disk`]).
     pub watched_disks: BTreeSet<String>,
     /// Notices when the disk with the run directory is full.
     pub disk_space: DiskSpaceWatch,
 }
 
 impl Cluster {
-    /// Returns the client address of each node.
+    /// Returns the client address of each tested node.
     pub fn addresses(&self) -> BTreeMap<String, SocketAddr> {
         self.tested_nodes().map(|(name, node)| (name.clone(), node.probe.node.address)).collect()
     }
@@ -126,12 +126,12 @@ impl Cluster {
         Members { cluster: self }
     }
 
-    /// Returns the nodes that get faults.
+    /// Returns the tested nodes, which are those that faults can target.
     pub fn tested_nodes(&self) -> impl Iterator<Item = (&String, &Node)> {
         self.nodes.iter().filter(|(_, node)| node.receives_faults())
     }
 
-    /// Returns all nodes by name, also those that get no faults.
+    /// Returns all nodes by name, including support services and jobs.
     pub fn nodes(&self) -> &BTreeMap<String, Node> {
         &self.nodes
     }

@@ -1,7 +1,8 @@
 //! The network mode of a run: how nodes are isolated, by network namespaces or by relays on loopback.
 //!
 //! Relays are TCP proxies, which model a network less accurately ([`sandbox::network::relays`] lists the differences).
-//! So namespaces are the default, if a trial in a child process shows that they work. The trial needs a child, because
+//! So namespaces are the default wherever they work. A throwaway child process tests that first, because a process that
+//! fails halfway through entering namespaces can no longer fall back to relays. Suites and plans work in both modes.
 //! a process that fails halfway into namespaces can use neither mode. Suites and plans are the same in both.
 
 use std::collections::BTreeMap;
@@ -36,10 +37,9 @@ pub struct EnteredNetwork {
 }
 
 impl EnteredNetwork {
-    /// Prepares a run on remote `hosts`: waits until no other local run uses them, and calls `on_wait` for each busy
-    /// one. The harness enters no namespace, because it needs the machine's network.
-    ///
-    /// *Requires*: a single-threaded process.
+    /// Prepares a run on remote `hosts`. Locks them against other runs from this machine, and calls `on_wait` for each
+    /// host that it must wait for. The harness enters no namespace, because it must reach the hosts over the real
+    /// network. *Requires* a single-threaded process.
     pub fn on_hosts(
         hosts: &BTreeMap<String, Host>,
         on_wait: impl Fn(&Host),
@@ -67,7 +67,7 @@ impl NetworkMode {
         Ok(EnteredNetwork { network_mode: sandboxed.network_mode, fallback_reason })
     }
 
-    /// Returns the argument that selects this mode in a repro command, with a leading space, or "" for the default.
+    /// Returns the text to append to a command line that repeats the run in this mode. It is empty for the default.
     pub fn as_argument(self) -> &'static str {
         match self {
             NetworkMode::Auto => "",

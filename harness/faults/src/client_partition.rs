@@ -64,12 +64,12 @@ impl Fault for ClientPartition {
         cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> TimedActs<Self> {
-        let act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };
-        // Like any partition, this one may affect nodes that other faults have reserved, such as a killed node.
+        let make_act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };
+        // A fault such as a kill *reserves* its nodes against other faults. A partition may overlap it, so ignore that.
         let nodes =
             if spec.nodes.is_empty() { cx.suite.client_nodes() } else { spec.nodes.clone() };
         let options = CommonOptions { nodes, ..spec.common() };
-        options.draw_group_act(&cx.without_reservations(), rng, act)
+        options.draw_group_act(&cx.without_reservations(), rng, make_act)
     }
 
     fn describe_act(act: &ClientPartitionAct) -> ActInfo {

@@ -1,7 +1,7 @@
 //! A benchmark's load generator: one task that sends each operation at its scheduled time on any free connection.
 //!
-//! Each turn of its loop visits every connection, reads its responses and refills it at once, so the server has work
-//! while the others are visited. If the generator falls behind, each turn sends more operations per system call.
+//! Each *turn* of its loop visits every connection, reads its responses and at once sends new requests on it. So the
+//! server has work while the generator serves the other connections. A generator that lags sends larger batches.
 
 use std::future::poll_fn;
 use std::io;
@@ -21,7 +21,7 @@ use super::connection::{Connection, OperationSource};
 use super::servers::Server;
 use crate::definition::Benchmark;
 
-/// How often requests are checked for their timeout.
+/// The interval of periodic work, such as checking whether requests have timed out.
 pub(super) const TICK: Duration = Duration::from_millis(10);
 
 pub(super) struct Generator {
@@ -34,17 +34,17 @@ pub(super) struct Generator {
 }
 
 impl Generator {
-    /// Opens the connections, evenly spread over `servers`. *Requires* at least one.
+    /// Runs the protocol's setup on the first server, and spreads the connections over all. *Requires* at least one.
     pub(super) async fn connect(
         benchmark: &Benchmark,
         servers: &[Server],
         seed: Seed,
     ) -> Result<Generator> {
         let first = servers[0].cached_address().await?;
-        let prepared = async { timeout(CONNECT_TIMEOUT, benchmark.protocol.prepare(first)).await? };
-        prepared.await.with_context(|| format!("failed to prepare {}", servers[0].name()))?;
-        let servers = servers.iter().enumerate().cycle().take(benchmark.connections as usize);
-        let opened = servers.map(async |(node, server)| {
+        let setup = async { timeout(CONNECT_TIMEOUT, benchmark.protocol.prepare(first)).await? };
+        setup.await.with_context(|| format!("failed to prepare {}", servers[0].name()))?;
+        let assigned = servers.iter().enumerate().cycle().take(benchmark.connections as usize);
+        let opened = assigned.map(async |(node, server)| {
             let connection = Connection::open(benchmark, node, server.clone()).await;
             connection.with_context(|| format!("failed to connect to {}", server.name()))
         });
@@ -105,7 +105,7 @@ impl Generator {
             source.next_due().filter(|_| self.connections.iter().any(Connection::has_free_slot));
         let wake_at = due.map_or(self.next_tick, |due| due.min(self.next_tick));
         ready!(self.timer.poll_until(context, wake_at))?;
-        // Returning lets the runtime see which sockets have become ready.
+        // The timer has expired. Yield before the next turn, so that the runtime can poll the sockets for readiness.
         context.waker().wake_by_ref();
         Poll::Pending
     }

@@ -1,9 +1,9 @@
 //! Estimates the latencies of a benchmark's operations that timed out, or were *shed* (dropped unsent as overdue).
 //!
-//! The estimate is the time from an operation's scheduled start until its node next answers any request. Reads
-//! and writes are tracked in separate *lanes*, because a node that waits for its disk or for a write quorum still
-//! answers reads. A shed operation has no node, so any node's answer counts. If a stall outlasts the measurement,
-//! [`StallProbes`] finds its end. Operations with similar start times are grouped, which bounds the memory.
+//! The estimate is the time from an operation's scheduled start until its *lane* next gets a reply. A node has one lane
+//! for reads and one for writes, because it may answer reads while it cannot write. The lane is *stalled* until that
+//! reply. A shed operation has no node, so any reply counts. If a stall outlasts the measurement, [`StallProbes`] sends
+//! extra requests to find its end. Operations with similar start times share one estimate, to bound the memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use workloads::bench::{Kind, Operation, Request, Response};
 
 use super::connection::{InFlight, OperationSource};
 
-/// A backlog with more groups halves its time resolution. This must exceed the number of histograms.
+/// A `Backlog` with more groups doubles their period. Histograms never share a group, so this must exceed their number.
 const GROUPS_MAX: usize = 8192;
 
 /// The reads or the writes of one node.
@@ -30,7 +30,7 @@ pub(super) struct Stalls {
     /// The waiting operations of each stalled lane. Shed operations have the key `None`.
     backlogs: BTreeMap<Option<Lane>, Backlog>,
     estimates: Estimates,
-    /// The estimates since the last [`Stalls::take_estimated`], each with the time at which its operations were due.
+    /// The estimates that [`Stalls::take_estimated`] has not returned yet, each with its operations' scheduled start.
     estimated: Vec<(Instant, Outcome)>,
 }
 
@@ -43,7 +43,7 @@ struct Backlog {
 
 #[derive(Clone, Copy)]
 struct Group {
-    /// When its first operation was due, since the start of the step.
+    /// The earliest scheduled start of the group's operations, measured from the start of the step.
     scheduled_at: Duration,
     count: u64,
 }
@@ -66,14 +66,14 @@ impl Stalls {
         self.backlogs.is_empty()
     }
 
-    /// Adds an operation that got no answer in `lane`, or was shed (`None`). `slot` is the histogram for its estimate.
-    pub(super) fn add(&mut self, lane: Option<Lane>, slot: HistogramId, scheduled_at: Instant) {
+    /// Adds an operation that timed out in `lane`, or was shed (`None`). Its estimate will be put in histogram `id`.
+    pub(super) fn add(&mut self, lane: Option<Lane>, id: HistogramId, scheduled_at: Instant) {
         let backlog = self.backlogs.entry(lane).or_default();
-        backlog.merge(slot, Group { scheduled_at: scheduled_at - self.start, count: 1 });
+        backlog.merge(id, Group { scheduled_at: scheduled_at - self.start, count: 1 });
         while backlog.groups.len() > GROUPS_MAX {
             backlog.shift += 1;
-            for ((_, slot), group) in std::mem::take(&mut backlog.groups) {
-                backlog.merge(slot, group);
+            for ((_, histogram), group) in std::mem::take(&mut backlog.groups) {
+                backlog.merge(histogram, group);
             }
         }
     }
@@ -103,33 +103,33 @@ impl Stalls {
 
     fn estimate(&mut self, lane: Option<Lane>, now: Instant) {
         let Some(backlog) = self.backlogs.remove(&lane) else { return };
-        for ((_, slot), group) in backlog.groups {
+        for ((_, histogram), group) in backlog.groups {
             let due = self.start + group.scheduled_at;
-            self.estimates.record(slot, now - due, group.count);
+            self.estimates.record(histogram, now - due, group.count);
             self.estimated.push((due, Outcome::Estimated(now - due, group.count)));
         }
     }
 
     /// Returns a request whose answer from `node` would end a stall. It is a write only if no reads are waiting.
     fn probe_for(&self, node: usize) -> Option<Operation> {
-        let is_silent = |is_write| self.backlogs.contains_key(&Some(Lane { node, is_write }));
-        if is_silent(false) || self.backlogs.contains_key(&None) {
+        let is_stalled = |is_write| self.backlogs.contains_key(&Some(Lane { node, is_write }));
+        if is_stalled(false) || self.backlogs.contains_key(&None) {
             return Some(Operation { kind: Kind::Read, request: Request::Get(0) });
         }
-        is_silent(true).then_some(Operation { kind: Kind::Update, request: Request::Put(0) })
+        is_stalled(true).then_some(Operation { kind: Kind::Update, request: Request::Put(0) })
     }
 }
 
 impl Backlog {
-    fn merge(&mut self, slot: HistogramId, added: Group) {
+    fn merge(&mut self, histogram: HistogramId, added: Group) {
         let period = (added.scheduled_at.as_millis() as u64) >> self.shift;
-        let group = self.groups.entry((period, slot)).or_insert(Group { count: 0, ..added });
+        let group = self.groups.entry((period, histogram)).or_insert(Group { count: 0, ..added });
         group.scheduled_at = group.scheduled_at.min(added.scheduled_at);
         group.count += added.count;
     }
 }
 
-/// Sends one unmeasured request at a time to each silent node, until it answers or the deadline passes.
+/// Sends *probes* (requests that are not measured) to each stalled node, one at a time, until a reply or the deadline.
 pub(super) struct StallProbes<'s> {
     stalls: &'s mut Stalls,
     deadline: Instant,

@@ -1,6 +1,6 @@
-//! The generic client of the bundled store, which executes operations as RESP (Redis protocol) requests. Each datatype
-//! has a [`RespMapping`], which builds the requests and parses the replies. [`classify`] turns errors into `fail` or
-//! `info`. Siblings are a key's concurrent values; a write that carries a read's causal context replaces those it saw.
+//! The bundled store's client. Each datatype's [`RespMapping`] turns operations into RESP (Redis protocol) requests.
+//! An error ends an operation as `fail` (no effect) or `info` (unknown effect). *Siblings* are concurrent values of a
+//! key. A read returns them with a *causal context*, and a write that passes this context replaces those siblings.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -15,8 +15,8 @@ use workloads::{Invocation, elements};
 
 /// Converts the operations of one datatype to RESP requests. Each client has a clone of its own.
 pub(super) trait RespMapping: Clone + Send + Sync + 'static {
-    /// Executes `invocation`, and returns the value with its version, if it has one. An error says which
-    /// [`FailedStep`] failed, because only some steps can have had an effect.
+    /// Executes `invocation`, and returns the value with its version, if it has one. An error names the request that
+    /// failed, because that decides whether the operation may have taken effect.
     fn execute(
         &mut self,
         connection: &mut Connection,
@@ -80,7 +80,7 @@ impl<M: RespMapping> Client for RespClient<M> {
     }
 }
 
-/// Returns the error for a function that the workload does not have, which only a bug can cause.
+/// Returns the error for an operation that the workload never generates. It is a `PriorRead`, as it had no effect.
 pub(super) fn unsupported(f: &Function) -> FailedStep {
     let reply = format!("ERR this workload has no operation {f:?}");
     FailedStep::PriorRead(RequestError::Refused(reply))

@@ -1,6 +1,6 @@
-//! Adds background conditions to a run of `schism explore`: clock skew, slow links or a slow disk for the whole faults
-//! phase. They stop no node, so they mask no other fault, but they widen race windows. They are chosen separately from
-//! the run's few main faults, because they would otherwise coincide with a given fault only once in hundreds of runs.
+//! `schism explore` generates random suites, each with a few main faults. This module adds *background conditions*:
+//! clock skew, slow links or a slow disk during the whole faults phase. They widen race windows but stop no node.
+//! They are drawn separately, because as main faults they would coincide with a given fault once in hundreds of runs.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 /// The weight of leaving a condition out. Each variant of the condition has a weight of 1.
 const NO_CONDITION_WEIGHT: usize = 5;
 
-/// May add each condition whose kind of fault `suite` does not have yet. `victim` is the node whose clock is skewed.
-/// `choices` is the random source. It records each choice under a name and a label, for the report.
+/// Randomly adds conditions to `suite`, except kinds of fault that it already has. `victim` is the node whose clock may
+/// be skewed. `choices` draws the random choices, and records each with a name and a label for the report.
 pub(super) fn add(
     suite: &mut Suite,
     victim: &str,
@@ -27,6 +27,7 @@ pub(super) fn add(
     let members = suite.node_names().into_iter().take(suite.cluster.nodes - suite.cluster.spares);
     let bystander = members.rev().find(|node| node != victim).unwrap_or_else(|| victim.to_owned());
     let disk = |delay| json!({ "nodes": [bystander], "error": { "slow-syncs": delay } });
+    // Listing a variant twice doubles its odds.
     let late = ("an hour late", clock("-1h"));
     let clocks = vec![late.clone(), late, ("an hour early", clock("1h"))];
     let slow_links = vec![
@@ -40,11 +41,11 @@ pub(super) fn add(
         ("fsyncs of a node", "disk", slow_disks),
     ];
     for (name, kind, variants) in conditions {
-        let is_new = suite.faults.iter().all(|fault| fault.kind() != kind);
+        let is_absent = suite.faults.iter().all(|fault| fault.kind() != kind);
         let possible = variants
             .into_iter()
             .map(|(label, options)| (label, whole_phase_fault(kind, options, suite.phases.faults)))
-            .filter(|(_, fault)| is_new && is_allowed(fault))
+            .filter(|(_, fault)| is_absent && is_allowed(fault))
             .map(|(label, fault)| (label, with_fault_first(suite, fault)))
             .filter(|(_, suite)| faults::is_schedulable(suite));
         let unchanged = std::iter::repeat_n(("as usual", suite.clone()), NO_CONDITION_WEIGHT);
@@ -59,7 +60,6 @@ fn with_fault_first(suite: &Suite, condition: FaultSpec) -> Suite {
     suite
 }
 
-/// Returns a fault of `kind` with these `options` that lasts for the whole `phase`.
 fn whole_phase_fault(kind: &str, mut options: Value, phase: Duration) -> FaultSpec {
     options["at"] = json!("0s");
     options["lasting"] = json!(format!("{}us", phase.as_micros()));

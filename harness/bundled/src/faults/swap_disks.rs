@@ -1,12 +1,11 @@
 //! The fault `swap-disks`: restarts two nodes on each other's data directories.
 //!
-//! In production this happens when an operator mounts the wrong volume, or a container gets the
-//! volume claim of another. A store that notices refuses to start, its operator swaps the disks
-//! back, and nothing is lost. A store that starts anyway answers for keys that its disk never held.
-//! Then the disks stay swapped, as they would in production, and the checkers decide.
+//! In production this happens when an operator mounts the wrong volume, or a container gets another's volume claim. A
+//! store that notices refuses to start, its operator swaps the disks back, and nothing is lost. A store that starts
+//! anyway answers for keys that its disk never held. The disks then stay swapped, and the checkers look for lost data.
 //!
-//! The fault first waits up to 3 s for both nodes to answer, so that each has written its name to its directory. No
-//! other fault begins or ends meanwhile, so one that is scheduled for that time may be too short to take effect.
+//! The fault first waits up to 3 s for both nodes to answer, so that each has written its name to its directory. This
+//! blocks the fault scheduler, so another fault that is planned for that time may end up too short to take effect.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +19,7 @@ fault_options! {
     pub struct SwapSpec {}
 }
 
-/// The nemesis that swaps the data directories of two nodes. Its act (planned injection) is their names.
+/// Swaps the data directories of two nodes. In a plan, an injection of this fault (its `Act`) is just the two names.
 pub struct SwapDisks {
     nodes: Vec<String>,
     /// Whether a node refused to start, so that an operator would notice the mistake.
@@ -57,6 +56,7 @@ impl Fault for SwapDisks {
     }
 
     fn draw(spec: &SwapSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        // Each `choose_nodes` picks one node. The second is any other node, unless the suite names several candidates.
         let mut pair = spec.common().choose_nodes(cx, rng);
         let mut nodes =
             if spec.nodes.len() < 2 { cx.suite.node_names() } else { spec.nodes.clone() };
@@ -89,7 +89,7 @@ impl Nemesis for SwapDisks {
         }
         let exits = cx.cluster.stop_gracefully(&self.nodes).await?;
         if exits.values().any(Option::is_none) {
-            // Another fault holds one of the nodes, so the other one continues with its own disk.
+            // One node was already down, for example after a kill. Restart the other one on its own disk.
             let stopped = exits.into_iter().filter_map(|(node, exit)| exit.map(|_| node));
             cx.cluster.restart(&stopped.collect::<Vec<_>>()).await?;
             cx.evidence.note("not swapped", format!("one of them was {NOT_RUNNING}"));
@@ -105,8 +105,7 @@ impl Nemesis for SwapDisks {
         Ok(())
     }
 
-    /// Swaps the disks back if a node refused to start. If both nodes run, an operator would not
-    /// notice, so the disks stay swapped.
+    /// Swaps the disks back only if a node refused to start. If both nodes run, an operator would not notice.
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_refused {
             return Ok(Healed::Over);

@@ -1,5 +1,5 @@
-//! Debugging support for the bundled store: fetches each node's copy of a key and its view of its peers, sets the
-//! variables that make nodes record events and traces, and parses their coverage marks.
+//! Debugging support for the bundled store. It fetches a node's copy of a key and its view of its peers, makes nodes
+//! record events and traces, and parses *coverage marks* (counters of how often a code path of interest has run).
 
 mod key_report;
 
@@ -37,13 +37,13 @@ impl Inspector for BundledStore {
 
     async fn peer_view(&self, node: &NodeContext, timeout: Duration) -> Result<PeerView> {
         let info = control::info(node.address, timeout).await?;
-        let names = |field: &str| {
+        let node_list = |field: &str| {
             let list = info.lines().find_map(|line| line.strip_prefix(field)).unwrap_or_default();
             list.split_terminator(',').map(str::to_owned).collect()
         };
         Ok(PeerView {
-            down: names("nodes_down_list:"),
-            suspected: names("nodes_suspected_list:"),
+            down: node_list("nodes_down_list:"),
+            suspected: node_list("nodes_suspected_list:"),
             hints: control::info_field(&info, "hints_pending")?,
         })
     }
@@ -53,11 +53,11 @@ impl Inspector for BundledStore {
         node: &NodeContext,
         is_local: bool,
     ) -> BTreeMap<String, String> {
-        let entry = |name: &str, file: &str| {
+        let file_variable = |name: &str, file: &str| {
             (name.to_owned(), node.directory.join(file).display().to_string())
         };
-        let mut variables = BTreeMap::from([entry(EVENTS_VARIABLE, STORE_EVENTS_FILE)]);
-        variables.extend(is_local.then(|| entry(TRACES_VARIABLE, STORE_TRACES_FILE)));
+        let mut variables = BTreeMap::from([file_variable(EVENTS_VARIABLE, STORE_EVENTS_FILE)]);
+        variables.extend(is_local.then(|| file_variable(TRACES_VARIABLE, STORE_TRACES_FILE)));
         variables
     }
 

@@ -10,11 +10,11 @@ use sandbox::process::ExitEvidence;
 
 use super::Instance;
 
-/// How long fsyncs are blocked before the kill. Otherwise few power losses would interrupt an fsync on a fast disk.
+/// How long fsyncs are blocked before the kill. On a fast disk, a power loss would otherwise rarely interrupt one.
 const FSYNC_STALL: Duration = Duration::from_millis(20);
 
 impl Instance {
-    /// Silences and kills the process. An exited process is not silenced, because no restart would undo that.
+    /// Silences and kills the node. If it has already exited, it is not silenced: no restart follows to reconnect it.
     pub(super) async fn power_off(&mut self) -> Result<ExitEvidence> {
         let is_running = self.process()?.is_running()?;
         let silence = self.packet_blocker.as_deref().filter(|_| is_running);
@@ -22,7 +22,7 @@ impl Instance {
             begin_silence(silence, &self.name)?;
             return Ok(self.process()?.kill().await?);
         };
-        // No fsync completes from here on. `outage.cut()` fails the blocked ones after the kill.
+        // The data is on the fault-injecting disk. `stall` blocks all fsyncs, and `cut` fails them after the kill.
         let outage = disk.stall();
         // The network still works, so a server that acknowledges a write before its fsync completes is caught.
         tokio::time::sleep(FSYNC_STALL).await;
@@ -32,22 +32,22 @@ impl Instance {
         Ok(process.kill().await?)
     }
 
-    /// Silences a killed node until its next start, and destroys its sockets. Returns the error text if they remain.
+    /// Silences a killed node until its next start, and destroys its sockets. Returns `Some(error)` if any remain.
     pub(super) fn discard_connections(&self) -> Result<Option<String>> {
         let Some(silence) = self.packet_blocker.as_deref() else { return Ok(None) };
         begin_silence(Some(silence), &self.name)?;
         Ok(silence.discard_connections().err().map(|error| error.to_string()))
     }
 
-    /// Makes the node pause at its injected crash point instead of killing itself, so that it can be silenced first.
-    /// Returns whether it will pause, which requires that it can be silenced.
-    pub(super) fn set_pause_at_crash_point(&self, stops: bool) -> Result<bool> {
+    /// Sets whether the node pauses, instead of killing itself, at its *crash point* (the file operation at which it is
+    /// to crash). The harness can then silence it first. Returns false if it will not pause or cannot be silenced.
+    pub(super) fn set_pause_at_crash_point(&self, should_pause: bool) -> Result<bool> {
         let (Some(dir), Some(_)) = (&self.fault_dir, &self.packet_blocker) else {
             return Ok(false);
         };
-        DiskFaultSettings::set_stop_at_point(dir, stops)
+        DiskFaultSettings::set_stop_at_point(dir, should_pause)
             .with_context(|| format!("failed to configure the crash point of {}", self.name))?;
-        Ok(stops)
+        Ok(should_pause)
     }
 
     pub(super) fn power_on(&self) -> Result<()> {

@@ -21,13 +21,13 @@ use super::prelude::*;
 
 /// A fault of your own. Suites can name it after [`register`].
 ///
-/// The struct's fields are the fault's options; mark state with `#[serde(skip)]`. Schism handles the
-/// keys `every`, `at`, `after-operations`, `lasting`, `nodes` and `at-once`, and plans no kill or
-/// pause of the chosen nodes meanwhile.
+/// The struct's fields are the fault's options in a suite; mark other fields with `#[serde(skip)]`. Schism itself
+/// handles the keys `every`, `at`, `after-operations`, `lasting`, `nodes` and `at-once`. It plans no kill or pause of
+/// the chosen nodes while the fault is active.
 ///
-/// One of the two methods must return [`Evidence::effect`], or the run is `Unknown`. An error, or a
-/// call that exceeds `timeouts.startup`, is a harness failure and ends the run without a verdict.
-/// So if the server does not answer, return [`Evidence::default`]. Other faults wait during a call.
+/// `inject` or `heal` must return [`Evidence::effect`] as proof of an effect, or the verdict is `Unknown`.
+/// An error, or a call that exceeds `timeouts.startup`, is a harness failure and ends the run without a verdict. So if
+/// the server does not answer, return [`Evidence::default`] instead of an error. Other faults wait during a call.
 ///
 /// ```
 /// use harness::api::{CustomFault, Evidence, Injection};
@@ -94,7 +94,7 @@ pub trait CustomFault: DeserializeOwned + Send + 'static {
 /// One occurrence of a [`CustomFault`] in a run.
 #[non_exhaustive]
 pub struct Injection<'a> {
-    /// The number of the fault in the plan, for [`partition`](cluster::Links::partition) and [`impair`](cluster::Links::impair).
+    /// The fault's id. Pass it to [`partition`](cluster::Links::partition) and [`impair`](cluster::Links::impair).
     pub fault: u64,
     /// The chosen nodes that were running when the fault began.
     pub nodes: &'a [String],
@@ -129,7 +129,6 @@ fault_options! {
     @open
     /// The keys of a custom fault in a suite.
     pub struct CustomSpec {
-
         #[serde(flatten)]
         options: Options,
     }

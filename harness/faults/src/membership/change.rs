@@ -1,4 +1,4 @@
-//! Requests one membership change, and monitors it until it is complete.
+//! Requests one membership change (such as a node joining or leaving), and polls the members until it is complete.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +10,7 @@ use plan::targets::membership::{Change, ChangeError};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-/// How long to wait for a member to get a change agreed. It exceeds the member's own timeout.
+/// The timeout of a change request. It exceeds the time after which the member itself stops waiting for consensus.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(6);
 /// How often the members are asked for their view of the membership.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -19,7 +19,7 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) struct ChangeMonitor {
     pub(super) nodes: NodeProbes,
     pub(super) change: Change,
-    /// Set at the fault's planned end. The change is then given up, unless it has begun or a request may still apply.
+    /// Set at the fault's planned end. The monitor then gives up, unless the change has begun or may still begin.
     pub(super) is_ending: Arc<AtomicBool>,
     /// Set once the members' latest view of the membership includes the change.
     pub(super) has_begun: Arc<AtomicBool>,
@@ -28,25 +28,26 @@ pub(super) struct ChangeMonitor {
 }
 
 impl ChangeMonitor {
-    /// Requests the change until it begins, and waits until it is complete. Returns the members' views afterwards (a
-    /// *survey*), or why the change was given up.
+    /// Repeats the request until the change begins, and waits until it is complete. Returns each member's final view of
+    /// the membership, or the reason for giving up.
     pub(super) async fn run(self) -> Result<MembershipViews, String> {
-        // The members agree on changes by consensus, so a later ballot can complete a change whose request timed out.
-        // If the harness had given up by then, it would report the exit of the leaving member as a crash.
+        // A request that timed out may still win consensus later, so do not give up after one: the harness
+        // would report the exit of the leaving member as a crash. A join is never given up.
         let mut may_have_begun = matches!(self.change, Change::Join { .. });
-        // Rotate through the members, because a paused or partitioned member cannot get a change decided.
+        // Ask the members in turn, because a paused or partitioned member cannot reach consensus.
         for (name, node) in self.nodes.iter().cycle() {
             let should_give_up = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
-            let views = members::query_views_during(&self.nodes, Some(self.change.node())).await;
-            let wait_reason = match views {
+            let reply = members::query_views_during(&self.nodes, Some(self.change.node())).await;
+            let wait_reason = match reply {
                 Err(error) => format!("{error:#}"),
-                Ok(survey) if self.change.has_begun_in(&survey.latest) => {
+                Ok(views) if self.change.has_begun_in(&views.latest) => {
                     self.has_begun.store(true, Ordering::Relaxed);
-                    match survey.check_converged() {
-                        Ok(()) => return Ok(survey),
+                    match views.check_converged() {
+                        Ok(()) => return Ok(views),
                         Err(wait_reason) => wait_reason,
                     }
                 }
+                // Skip a node that is no member. If views have no epoch (version), also skip the changing node.
                 Ok(MembershipViews { latest, .. })
                     if !latest.has_member(name)
                         || latest.lacks_epoch && name == self.change.node() =>

@@ -1,4 +1,4 @@
-//! An *act* is one concrete fault injection in a plan, such as "kill n2". [`Act`] erases the fault's Rust type.
+//! An *act* is one fault injection in a plan, such as "kill n2". [`Act`] wraps the typed data of any kind of fault.
 
 use std::any::Any;
 use std::fmt;
@@ -30,7 +30,7 @@ impl Act {
         if info.tags.contains(&FaultTag::ChangesMembers)
             && !info.tags.contains(&FaultTag::ReservesNodes)
         {
-            // A membership change lists its candidate nodes in a random order, which `subjects` still has.
+            // A membership change lists candidates in order of preference. Sort `nodes`; `subjects` keeps that order.
             info.nodes = info.nodes.into_iter().sorted().dedup().collect();
         }
         Act { info: Arc::new(info), data: Arc::new(TypedAct::<F>(data)) }
@@ -50,7 +50,7 @@ impl Act {
         *self = Act::new::<F>(data);
     }
 
-    /// Returns the name used in suites, histories and reports.
+    /// Returns the name of the fault's kind, such as `kill`, as used in suites, histories and reports.
     pub fn kind(&self) -> &'static str {
         self.data.info().name
     }
@@ -60,7 +60,7 @@ impl Act {
         self.tags.contains(&tag)
     }
 
-    /// Whether it has [`FaultTag::ChangesMembers`].
+    /// Whether this act is a membership change, such as adding or removing a node.
     pub fn changes_members(&self) -> bool {
         self.has_tag(FaultTag::ChangesMembers)
     }
@@ -69,7 +69,7 @@ impl Act {
     pub fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         self.data.info().check_support(suite, path)?;
         let path = &[path, &[self.kind().into()]].concat();
-        // The order of `self.nodes` is not that of the file, so the error points at the whole fault.
+        // An index into `self.nodes` would not match the list in the file, so the error points at the whole fault.
         require_known_nodes(suite, &self.nodes, path).map_err(|error| error.truncated_to(path))?;
         self.data.validate(suite, path)
     }
@@ -84,7 +84,7 @@ impl Act {
         self.data::<Scenario>()
     }
 
-    /// Narrows a membership change to its first candidate node that is eligible in `membership`, or says why none is.
+    /// Returns this membership change for the first candidate that `membership` allows, or says why it allows none.
     pub fn narrow_to_eligible(&self, membership: &MembershipSnapshot) -> Result<Act, String> {
         self.data.narrow_to_eligible(membership)
     }
@@ -95,12 +95,12 @@ impl Act {
         self.data.rename(&links::swap(first, second))
     }
 
-    /// Returns the groups of nodes if this is a partition with a clean split.
+    /// Returns the sides of a partition, if it cuts all links between the sides and none within them.
     pub fn sides(&self) -> Option<Vec<Vec<&str>>> {
         self.links.as_ref().filter(|_| self.has_tag(FaultTag::CutsLinks))?.sides()
     }
 
-    /// Returns the node that has lost its disk when this fault is over, and must catch up.
+    /// Returns the node whose data this fault erases, and which must then fetch it again from the other replicas.
     pub fn wiped_node(&self) -> Option<&str> {
         self.reserved_nodes()
             .first()
@@ -116,7 +116,7 @@ impl Act {
             || self.changes_members()
     }
 
-    /// Whether it has [`FaultTag::InterceptsDisk`].
+    /// Whether this act intercepts the file operations of its nodes.
     pub fn intercepts_disk(&self) -> bool {
         self.has_tag(FaultTag::InterceptsDisk)
     }

@@ -1,4 +1,4 @@
-//! Lists and renames the nodes in an *act* (one planned fault injection), for example to put in the current leader.
+//! Lists and renames the nodes of an *act* (one planned fault injection). Renaming can aim it at the current leader.
 
 use super::Impaired;
 use crate::configuration::Reconfiguration;
@@ -11,7 +11,7 @@ pub trait Affected {
     fn named_nodes(&self) -> &[String] {
         &[]
     }
-    /// Returns the affected links, if this is a network fault.
+    /// Returns the affected links, if this is a network fault. A `Grudge` (Jepsen's term) is a set of directed links.
     fn links(&self) -> Option<&Grudge> {
         None
     }

@@ -20,19 +20,19 @@ pub struct LoadSurvey {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ClusterLoad {
     pub(crate) members: usize,
-    /// Requests of all members together.
+    /// The request rate, summed over all members.
     pub(crate) operations_per_second: f64,
     /// The latency that 99 % of the requests did not exceed. `None` without requests.
     #[serde(rename = "p99_ms", serialize_with = "millis")]
     pub(crate) p99: Option<Duration>,
-    /// Bytes of the member that stores most.
+    /// The data size of the member that stores the most.
     pub(crate) fullest_bytes: u64,
     /// The largest replication factor of all keyspaces. Fewer members cannot hold the data.
     pub(crate) largest_n: usize,
-    /// The number of nodes that could join.
+    /// How many of the nodes that the autoscaler manages are not members, and so could join.
     #[serde(skip)]
     pub(crate) joinable: usize,
-    /// The number of members that may be removed.
+    /// How many of the nodes that the autoscaler manages are members, and so could be removed.
     #[serde(skip)]
     pub(crate) removable: usize,
 }
@@ -61,10 +61,10 @@ pub struct Observation {
     pub load: Result<ClusterLoad, ScalingObstacle>,
 }
 
-/// Turns cumulative counters into rates. `last_poll` has the previous poll's time and each member's latencies.
+/// Computes rates by subtracting the members' cumulative counters at the previous poll from the current ones.
 #[derive(Debug)]
 pub struct LoadMeter {
-    /// The nodes that may be added and removed.
+    /// The nodes that the autoscaler manages: it may add them to the cluster, and remove them.
     nodes: BTreeSet<String>,
     last_poll: Option<(Duration, BTreeMap<String, Histogram>)>,
 }
@@ -80,8 +80,8 @@ impl LoadMeter {
         let answered = survey.members.iter().filter_map(|(node, report)| {
             Some((node.clone(), report.as_ref().ok()?.latencies.clone()))
         });
-        let before = self.last_poll.replace((at, answered.collect()));
-        let load = find_obstacle(survey).map_or_else(|| self.load_since(at, survey, before), Err);
+        let previous = self.last_poll.replace((at, answered.collect()));
+        let load = find_obstacle(survey).map_or_else(|| self.load_since(at, survey, previous), Err);
         Observation { at, load }
     }
 
@@ -89,17 +89,16 @@ impl LoadMeter {
         &self,
         at: Duration,
         survey: &LoadSurvey,
-        before: Option<(Duration, BTreeMap<String, Histogram>)>,
+        previous: Option<(Duration, BTreeMap<String, Histogram>)>,
     ) -> Result<ClusterLoad, ScalingObstacle> {
         let unknown = |why: String| Err(ScalingObstacle::Unknown(why));
-        let Some((previous_time, before)) = before.filter(|(time, _)| *time < at) else {
+        let Some((previous_time, before)) = previous.filter(|(time, _)| *time < at) else {
             return unknown("the first poll of the cluster gives no rates yet".to_owned());
         };
         let (mut latencies, mut fullest_bytes, mut largest_n) = (Histogram::default(), 0, 0);
         for (node, report) in &survey.members {
             let Ok(report) = report else { continue };
-            let Some(delta) = before.get(node).and_then(|before| report.latencies.since(before))
-            else {
+            let Some(delta) = before.get(node).and_then(|old| report.latencies.since(old)) else {
                 return unknown(format!("{node} has just started, and shows no rates yet"));
             };
             latencies.add(&delta);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The report of one member.
+/// The load metrics of one cluster member.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LoadReport {
     /// The latencies of its requests since its start.
@@ -31,12 +31,12 @@ impl LoadReport {
             let text = text(name)?;
             text.parse().map_err(|_| format!("{name} is not a number: {text}"))
         };
-        let names = text("nodes_down_list")?.split(',').filter(|name| !name.is_empty());
+        let down = text("nodes_down_list")?.split(',').filter(|name| !name.is_empty());
         Ok(LoadReport {
             latencies: Histogram::parse(text("latency_histogram_usec")?)?,
             disk_bytes: number("engine_table_bytes")? + number("engine_memtable_bytes")?,
             is_rebalancing: number("catching_up")? > 0 || number("misplaced_records")? > 0,
-            down: names.map(str::to_owned).collect(),
+            down: down.map(str::to_owned).collect(),
             largest_n: number("largest_n")? as usize,
         })
     }
@@ -57,7 +57,7 @@ impl Histogram {
         buckets.ok_or_else(|| format!("latency_histogram_usec is not a histogram: {text}"))
     }
 
-    /// Returns the requests since `before`, or `None` if a restart has reset the counters.
+    /// Returns the histogram of only the requests since `before`, or `None` if a restart has reset the counters.
     pub(super) fn since(&self, before: &Histogram) -> Option<Histogram> {
         if self.0.len() != before.0.len() {
             return None;
@@ -68,7 +68,7 @@ impl Histogram {
         buckets.collect::<Option<_>>().map(Histogram)
     }
 
-    /// Adds the requests of another member.
+    /// Adds the counts of another member's histogram, which has the same buckets.
     pub(super) fn add(&mut self, other: &Histogram) {
         if self.0.is_empty() {
             self.0.clone_from(&other.0);
@@ -87,9 +87,9 @@ impl Histogram {
         let bucket = self.0.iter().position(|(_, count)| *count > 0 && *count as f64 >= rank)?;
         let (low, count_below) = if bucket == 0 { (0.0, 0) } else { self.0[bucket - 1] };
         let (high, count) = self.0[bucket];
-        let within = (rank - count_below as f64) / (count - count_below) as f64;
+        let share = (rank - count_below as f64) / (count - count_below) as f64;
         // The last bucket has no upper bound.
-        let micros = if high.is_finite() { low + (high - low) * within } else { low };
+        let micros = if high.is_finite() { low + (high - low) * share } else { low };
         Some(Duration::from_secs_f64(micros / 1e6))
     }
 }

@@ -16,7 +16,7 @@ pub struct PlantedBug {
     /// Its name in suites and on the command line.
     #[serde(skip)]
     pub name: &'static str,
-    /// The defect, and its effect.
+    /// A description of the defect and its effect.
     #[serde(skip)]
     pub about: &'static str,
 }

@@ -15,9 +15,9 @@ use super::{Capability, DEFAULT_PORT, IsolatedRead, MarkSource, NodeContext, Nod
 pub struct TargetInfo {
     /// The name in suites and reports.
     pub name: String,
-    /// Opens clients.
+    /// Creates the clients through which workloads send their operations to the target.
     pub driver: Arc<dyn Driver>,
-    /// The built-in client behind `driver`, if any. Benchmarks need one.
+    /// The wire protocol, if `driver` uses one of schism's built-in clients. Benchmarks work only with those.
     pub protocol: Option<Protocol>,
     /// What the clients need besides an address.
     pub client_environment: Option<Arc<dyn ClientEnvironment>>,
@@ -27,7 +27,7 @@ pub struct TargetInfo {
     pub interactive_port: Option<u16>,
     /// The roles of all nodes, in the order in which they start. Empty: the nodes are one unnamed group.
     pub groups: Vec<NodeGroup>,
-    /// The capabilities that no trait implies. The default is [`Capability::ReplicaReads`].
+    /// What the target supports, besides the optional traits it implements. Default: [`Capability::ReplicaReads`].
     pub capabilities: Vec<Capability>,
     /// Admin commands by name, for the fault `command`. Each must be safe on any node at any time. Their
     /// words are templates, with variables such as `{{ip}}` and `{{port}}`.
@@ -39,31 +39,31 @@ pub struct TargetInfo {
     pub can_replace_program: bool,
     /// Whether an upgrade calls `launch` again with [`NodeContext::program`]. Otherwise it replaces the executable.
     pub relaunches_on_upgrade: bool,
-    /// Whether the server is unmodified, and runs in Linux namespaces where clock and disk faults are injected. If not,
-    /// it must accept `--clock` and `--disk-faults`, and connect to its peers at [`Peer::link_address`](super::Peer).
+    /// Whether the server has no test hooks, so that the sandbox must inject clock and disk faults from outside. If
+    /// false, it must accept `--clock` and `--disk-faults`, and reach its peers at [`Peer::link_address`](super::Peer).
     pub needs_sandbox: bool,
     /// Whether its nodes start and detect failures within a second, and need little CPU for an operation. Sweeps
     /// and explorations then use shorter times and higher rates.
     pub is_lightweight: bool,
-    /// Whether the server is a subcommand of `schism`, so that another build must be tested by its own harness.
+    /// Whether the server is a subcommand of `schism`. To test another build, that build's `schism` must do the run.
     pub is_schism_subcommand: bool,
     /// Whether a node exits with code 254 or 255 if it rejects its data directory, such as that of another node.
     pub rejects_foreign_data_dir: bool,
-    /// Whether nodes never report that they are catching up: [`Status::catching_up`](super::Status::catching_up) is 0.
+    /// Whether nodes never report fetching data that they missed: [`Status::catching_up`](super::Status) is always 0.
     pub is_always_caught_up: bool,
     /// The number of replicas of each key, if the suite declares it.
     pub declared_replicas: Option<usize>,
-    /// The request that reads a node's own copy while it is partitioned off. `None`: such reads need no partition.
+    /// Set if a node's own copy of a key can be read only while it is partitioned off. It names the request to use.
     pub isolated_reads: Option<IsolatedRead>,
-    /// How R and W are set, and what they guarantee.
+    /// How the sizes of read and write quorums are set, and what they guarantee.
     pub quorums: Quorums,
     /// The network interfaces of the nodes. `None`: they get consecutive addresses.
     pub interfaces: Option<Vec<Interface>>,
     /// Limitations that every report on this target lists as "not checked".
     pub unchecked_limitations: Vec<String>,
-    /// Set if the test waits for a node to report `setup_complete`. The text tells the user how to disable that.
+    /// If set, a run waits until a node reports `setup_complete`. The text tells the user how to turn that wait off.
     pub await_setup_hint: Option<&'static str>,
-    /// Advice for the error about a node that exits at start-up: how to declare it as a one-off job.
+    /// Appended to the error for a node that exits at start-up. It tells how to declare a node that is meant to exit.
     pub job_hint: &'static str,
 }
 
@@ -101,11 +101,11 @@ impl TargetInfo {
 
 /// What a target's clients need on the machine of the harness: packages, files and connection strings.
 pub trait ClientEnvironment: Send + Sync {
-    /// Returns connection strings for stock drivers, by the name of their environment variable. The commands of
+    /// Returns connection strings for the database's own client libraries, by environment variable. The commands of
     /// `schism up` and `schism exec` get them. The known leaders come first in `node.nodes`.
     fn connection_strings(&self, node: &NodeContext) -> Result<BTreeMap<String, String>>;
 
-    /// Returns the driver for a run in which `node` is the first node, if clients need its files.
+    /// Returns a replacement for [`TargetInfo::driver`], if clients need files of `node`, the run's first node.
     fn driver(&self, _node: &NodeContext) -> Option<Arc<dyn Driver>> {
         None
     }

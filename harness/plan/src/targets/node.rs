@@ -24,7 +24,7 @@ pub struct NodeContext {
     pub directory: PathBuf,
     /// The directory for its data. Disk faults affect only this one.
     pub data: PathBuf,
-    /// All nodes that get faults, in the order of their numbers.
+    /// All nodes that faults can target, in the order `n1`, `n2`, ….
     pub nodes: Vec<Peer>,
     /// The nodes that get no faults: helper services, and one-off jobs.
     pub support_nodes: Vec<Peer>,
@@ -34,7 +34,7 @@ pub struct NodeContext {
     pub local_directory: PathBuf,
     /// The `schism` program of this run.
     pub schism_program: PathBuf,
-    /// The groups of all nodes.
+    /// All nodes, grouped by their role.
     pub groups: Arc<[NodeGroup]>,
     /// The nodes of each data centre.
     pub datacentres: NodesByLocation,
@@ -56,13 +56,13 @@ impl NodeContext {
         self.local_directory.ancestors().nth(2).expect("a node's directory is RUN/nodes/NAME")
     }
 
-    /// Returns the command that runs `command` in the node's image.
+    /// Wraps `command` in the script that runs it inside the node's container image.
     pub fn in_image(&self, command: &[String]) -> Vec<String> {
         let launcher = self.directory.join(sandbox::image::EXEC_SCRIPT).display().to_string();
         [&[launcher], command].concat()
     }
 
-    /// Runs the health check of the node's container. A longer `timeouts.command` replaces its own timeout.
+    /// Runs the container's health check. Its timeout is the longer of its own and the suite's `timeouts.command`.
     pub async fn check_health(&self, check: &HealthCheck) -> Result<()> {
         let timeout = check.timeout().max(self.timeouts.command());
         let result = self.run(&self.in_image(&check.command), timeout).await;
@@ -105,9 +105,9 @@ pub struct Peer {
     pub name: String,
     /// Where it listens for clients. Its other ports are on the same IP address.
     pub address: SocketAddr,
-    /// The address at which a server outside the sandbox must connect to this peer. It may be a fault-injecting relay.
+    /// The address at which a server that runs without namespaces must reach this peer. It may be a proxy for faults.
     pub link_address: SocketAddr,
-    /// Whether it starts outside the cluster.
+    /// Whether it is a *spare*: a node that is not a member at first, and stays stopped until it joins.
     pub is_spare: bool,
 }
 
@@ -133,7 +133,7 @@ pub struct Launch {
     pub startup_timeout: Duration,
     /// The signal for a clean shutdown. `None`: SIGTERM.
     pub stop_signal: Option<StopSignal>,
-    /// How long `restart` waits for a clean shutdown. `None`: 30 seconds.
+    /// How long the fault `restart` waits for a clean shutdown. `None`: 30 seconds.
     pub stop_timeout: Option<Duration>,
     /// An exit code besides 0 with which the server ends a clean shutdown.
     pub stop_exit_code: Option<u8>,

@@ -1,6 +1,6 @@
-//! The I/O loop of the final reads: asks the pure [`FinalReadRule`] for its next action, and executes that through a
-//! [`FinalReader`]. A round is one batch of a workload's reads, sent to each node. A note is an event
-//! that holds the harness's own observation; it is created with the time 0, which the reader replaces.
+//! The I/O loop of the *final reads*, which read all data back at the end of a run. The pure [`FinalReadRule`] chooses
+//! each action, and a [`FinalReader`] executes it. A *round* is one batch of a workload's reads, sent to each node.
+//! A *note* is a history event that the harness writes itself. `to_event(0)` leaves its time for the reader to fill in.
 
 use anyhow::Result;
 use checker::notes::{FinalReadsBegin, Repaired, RunNote as _};
@@ -17,7 +17,7 @@ pub trait FinalReader {
     fn history(&mut self) -> Result<History>;
     /// Returns the time on the history's clock.
     fn now(&mut self) -> CurrentTime;
-    /// Appends `note` to the history.
+    /// Appends `note` to the history, with the current time.
     fn record(&mut self, note: Event) -> Result<()>;
     /// Sleeps until `wait.until`.
     async fn wait(&mut self, wait: WaitRequest) -> Result<()>;
@@ -25,7 +25,7 @@ pub trait FinalReader {
     fn reads_concurrently(&self) -> bool {
         false
     }
-    /// Partitions every node from all others if `is_active`, and otherwise heals that partition.
+    /// Starts (`is_active`) or heals a partition between all nodes, in which each can only answer from its own copy.
     fn isolate(&mut self, _is_active: bool) -> Result<()> {
         unreachable!("a single server is never isolated")
     }
@@ -40,10 +40,10 @@ pub trait FinalReader {
 /// Reads until the expected data has appeared or its deadlines have passed. *Requires* that all clients have stopped.
 pub async fn execute(
     rule: &FinalReadRule<'_>,
-    facts: &FinalReadsBegin,
+    cluster_state: &FinalReadsBegin,
     reader: &mut impl FinalReader,
 ) -> Result<FinalReadSummary> {
-    reader.record(facts.to_event(0))?;
+    reader.record(cluster_state.to_event(0))?;
     let mut history = reader.history()?;
     loop {
         let decided_at = reader.now();

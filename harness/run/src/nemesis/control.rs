@@ -1,5 +1,5 @@
 //! The protocol of the control socket, through which `schism ctl` injects faults into a *session*: a cluster that
-//! `schism up` keeps running. Each request to inject, heal or wait becomes a scenario step, for later replay.
+//! `schism up` keeps running. Requests are recorded as the steps of a *scenario* (a script of faults), for a replay.
 //!
 //! A connection carries one call. The client sends the line `VERSION REQUEST`, with the request in JSON, and gets one
 //! line with a [`ControlReply`]. Closing the connection cancels the call. The server closes it when the session ends.
@@ -28,11 +28,11 @@ pub const PROTOCOL_VERSION: &str = "1";
 pub struct LiveSession {
     /// The control socket.
     pub listener: UnixListener,
-    /// The plan's scenario, which starts empty. The session's steps are appended to a copy of it.
+    /// The empty scenario from the session's plan. The recorded steps are appended to a copy of it.
     pub scenario: ScenarioAct,
-    /// The PID of the process that has entered the sandbox, as seen from outside its PID namespace.
+    /// The PID of the harness process in the sandbox, as seen from outside the sandbox's PID namespace.
     pub outer_pid: u32,
-    /// The user's command line, with its secrets masked. Empty for an interactive shell.
+    /// The command that the user runs against the cluster, with its secrets masked. Empty for an interactive shell.
     pub command: String,
     /// Filled in when the session ends.
     pub outcome: Mutex<SessionOutcome>,
@@ -87,7 +87,7 @@ pub struct StepRequest {
     pub step: Value,
     /// How long the call may wait before it fails.
     pub timeout: Duration,
-    /// Whether the reply waits for restarted nodes, commands and membership changes.
+    /// Whether the reply is delayed until restarted nodes answer, and commands and membership changes have finished.
     pub waits: bool,
 }
 
@@ -122,16 +122,16 @@ pub enum CallError {
 pub struct ConnectionInfo {
     /// The names and client addresses of all nodes, in order.
     pub nodes: Vec<(String, SocketAddr)>,
-    /// The members that serve clients.
+    /// The names of the cluster members that serve clients.
     pub serving: Vec<String>,
     /// The absolute path of the run's files.
     pub run_directory: PathBuf,
     /// How to enter the nodes' network namespace. `None`: the nodes are reached through userspace relays.
     pub network: Option<NetworkAccess>,
-    /// The connection strings of the targets, by the name of their variable.
+    /// The connection strings for database drivers, by the name of the environment variable that holds each.
     #[serde(default)]
     pub connection: BTreeMap<String, String>,
-    /// The variables that `setup` has exported.
+    /// The environment variables that the target's `setup` commands have exported.
     #[serde(default)]
     pub exported: BTreeMap<String, String>,
 }

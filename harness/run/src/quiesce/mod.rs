@@ -1,7 +1,7 @@
-//! The phase `quiesce`, between the clients' last operations and the final reads. It waits for unfinished membership
-//! changes, runs the target's repair command, and waits until the target reports that its nodes are ready and, if it
-//! can compare digests, that the replicas have converged. Each wait gets `phases.quiesce`. Missing that deadline can be
-//! a violation, so `StallAllowance` extends it by the time for which an overloaded machine stalled the nodes.
+//! The phase `quiesce` lets the cluster settle between the clients' last operations and the final reads. It waits for
+//! unfinished membership changes, runs the target's repair command, and waits until the nodes are ready. If the nodes
+//! report *digests* (hashes of their data), it also waits until those are equal. Each wait may last `phases.quiesce`.
+//! Exceeding that can be a violation, so `StallAllowance` adds the time for which an overloaded machine stalled nodes.
 
 pub(crate) mod repair;
 pub(crate) mod slow_start;
@@ -27,7 +27,7 @@ pub(crate) async fn await_quiescence(
     timer: &mut RecoveryTimer,
 ) -> Result<Option<TargetState>> {
     let run = supervisor.run;
-    let before_changes = Instant::now();
+    let phase_start = Instant::now();
     if let Some(why) = with_quiesce_timeout(supervisor, Supervisor::await_overdue_faults).await? {
         run.progress.print_note(&why);
     }
@@ -36,15 +36,15 @@ pub(crate) async fn await_quiescence(
     if !repair::repair_after_background_work(supervisor).await? {
         return Ok(None);
     }
-    // A membership change is a fault, so the time spent up to here does not count against `timeouts.recovery`.
-    timer.exclude_time(before_changes);
-    let start = Instant::now();
+    // The recovery timeout starts when the faults are over. Membership changes are faults, so exclude the time so far.
+    timer.exclude_time(phase_start);
+    let convergence_start = Instant::now();
     let mut pending_reason = with_quiesce_timeout(supervisor, await_convergence).await?;
     while supervisor.replace_corrupted_disks().await? {
         pending_reason = with_quiesce_timeout(supervisor, await_convergence).await?;
     }
     if let Some(why) = &pending_reason {
-        let elapsed = start.elapsed();
+        let elapsed = convergence_start.elapsed();
         run.progress
             .print_note(&format!("not quiescent after {elapsed:.1?} (`phases.quiesce`): {why}"));
     }
@@ -71,7 +71,7 @@ pub(crate) async fn await_quiescence(
     Ok(Some(state))
 }
 
-/// Asks each node how many tombstones it has removed. Nodes that do not answer are left out.
+/// Asks each node how many tombstones it has *reaped* (garbage-collected). Nodes that do not answer are left out.
 async fn count_reaped(supervisor: &Supervisor<'_>) -> Reaped {
     let mut reaped = Reaped::default();
     for (name, probe) in supervisor.cluster.probes() {
@@ -81,7 +81,7 @@ async fn count_reaped(supervisor: &Supervisor<'_>) -> Reaped {
     reaped
 }
 
-/// Runs `wait` for `phases.quiesce`, extended after stalls. Returns what it was still waiting for, or `None` if done.
+/// Runs `wait` with the timeout `phases.quiesce`, extended after stalls. Returns why it timed out, or `None` if done.
 async fn with_quiesce_timeout<'r>(
     supervisor: &mut Supervisor<'r>,
     wait: impl AsyncFn(&mut Supervisor<'r>, Duration) -> Result<Option<String>>,
@@ -111,7 +111,7 @@ async fn await_convergence(
     Ok(supervisor.cluster.supervise_during(quiesce(&probes, timeout, SETTLE_TIME)).await?.err())
 }
 
-/// Whether the target compares replicas by digests. A third-party target must also return one to be believed.
+/// Whether the target reports digests. For a third-party target, at least one node must really return a digest.
 async fn has_digests(supervisor: &Supervisor<'_>) -> bool {
     let is_claimed = supervisor.run.plan.suite.cluster.supports(Capability::Digests);
     if !is_claimed || supervisor.run.clients.are_built_in {

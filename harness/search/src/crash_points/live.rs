@@ -1,8 +1,8 @@
 //! Tests crash points on a live cluster. A crash point is the moment before one of a node's file operations. A first
 //! run counts these operations. Each point then gets one run per crash state (disk content that the crash can leave).
 //!
-//! Threads interleave differently in every run, so a point is identified as the n-th operation of one shape. A shape is
-//! an operation with its path, with `*` for numbers and random names. A point that no run reaches is never valid.
+//! Threads interleave differently in every run, so a point is identified as the n-th operation of one *shape*: the kind
+//! of operation and its path, with `*` for numbers and random names. A point that no run reaches does not pass.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,31 +28,31 @@ const FINAL_CRASH_ROW: &str = "(the end)";
 
 /// The options for trying all crash points of a plan.
 pub struct Enumeration {
-    /// How many operations of each shape are tried.
+    /// Only the first `depth` operations of each shape are tried.
     pub depth: u64,
     /// Which states a crash can leave on the disk.
     pub model: Model,
     /// The directory in which each run gets a subdirectory. Those of valid runs are removed.
     pub directory: PathBuf,
-    /// Runs the plans.
+    /// Executes each run in a process of its own.
     pub executor: Executor,
 }
 
 /// The result for one crash point, taken from its last run.
 pub struct CrashTrial {
     shape: String,
-    /// The crash, with its evidence.
+    /// The history's record of the injected crash. Its evidence includes the number of possible crash states.
     pub fault: FaultWindow,
     /// The result of the run.
     pub outcome: RunOutcome,
     not_checked: Vec<String>,
     /// The failures that the suite lists as known, summed over all runs of this point.
     known_failures: Option<KnownOutcome>,
-    /// How many states of the point were tried.
+    /// How many crash states of the point were tried.
     pub states: usize,
 }
 
-/// The results of an enumeration.
+/// The results of all crash points that were tried.
 #[derive(Default)]
 pub struct LiveCrashResults {
     /// The number of operations by shape.
@@ -101,7 +101,7 @@ impl Enumeration {
         )
     }
 
-    /// Runs each crash state of `point` (n, shape) until one is not valid. `None` selects the run that counts.
+    /// Runs each crash state of `point` (n, shape) until one is not valid. `None` is the run that counts operations.
     fn try_point(
         &self,
         plan: &Plan,
@@ -109,9 +109,9 @@ impl Enumeration {
         point: Option<(u64, &str)>,
     ) -> Result<CrashTrial> {
         let mut trial = self.try_state(plan, number, point, 0)?;
-        let count = trial.fault.evidence.get(CrashPointAct::STATES).and_then(Value::as_u64);
+        let state_count = trial.fault.evidence.get(CrashPointAct::STATES).and_then(Value::as_u64);
         while trial.outcome.verdict_ignoring_known() == Verdict::Valid
-            && Some(trial.states as u64) < count
+            && Some(trial.states as u64) < state_count
         {
             let mut next = self.try_state(plan, number, point, trial.states)?;
             next.known_failures =
@@ -135,17 +135,17 @@ impl Enumeration {
             act.select_crash_state(self.model, state);
         });
         let mut directory = self.directory.join(format!("{}-{number}", plan.seed));
-        // The run of an earlier state of this point is kept if it had a known failure.
+        // An earlier crash state of this point keeps its directory if it had a known failure, so use another name.
         if directory.exists() {
             directory.set_extension(state.to_string());
         }
         let mut outcome = self.executor.run_plan(&plan, &directory)?;
         for _ in 1..ATTEMPTS {
             // Do not retry a run that may show a bug: a server that fails only sometimes would pass in the end.
-            let unlisted = outcome.unexpected_findings();
-            let has_symptom =
-                unlisted.iter().flat_map(|finding| &finding.undecided).any(Undecided::may_be_a_bug);
-            if outcome.verdict_ignoring_known() == Verdict::Unknown && !has_symptom {
+            let findings = outcome.unexpected_findings();
+            let may_be_a_bug =
+                findings.iter().flat_map(|finding| &finding.undecided).any(Undecided::may_be_a_bug);
+            if outcome.verdict_ignoring_known() == Verdict::Unknown && !may_be_a_bug {
                 std::fs::remove_dir_all(&directory)?;
                 let earlier =
                     std::mem::replace(&mut outcome, self.executor.run_plan(&plan, &directory)?);

@@ -1,5 +1,5 @@
-//! Summarizes the checkers' findings on a server that restarted after a crash as a `Symptom`: a kind and one line of
-//! text. The crate `crash` groups failing crash states by their symptoms.
+//! Summarizes what went wrong when a server restarted on a *crash state* (the files that a simulated crash left).
+//! The summary is a `Symptom`: a kind and one line of text. Crash states with the same symptom are reported together.
 
 use checker::notes::{Crash, CrashRecovery};
 use checker::{Assertions, Checker as _, Crashes, Finding, History, Recovery, Verdict};
@@ -15,21 +15,21 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
         violations(findings).filter(|finding| !is_server_finding(finding)).cloned().collect();
     let first = invalid.first()?;
     let kinds = batch::anomaly_kinds(&invalid);
-    let listed = kinds.iter().join(Symptom::SEPARATOR);
+    let kind_list = kinds.iter().join(Symptom::SEPARATOR);
     Some(Symptom {
         kind: SymptomKind::Violation,
-        summary: if kinds.is_empty() { first.summary.clone() } else { listed },
+        summary: if kinds.is_empty() { first.summary.clone() } else { kind_list },
         detail: first.anomalies.first().map_or_default(|anomaly| anomaly.because.clone()),
         is_wrong_data: true,
     })
 }
 
-/// Returns the symptom of a server that stayed unavailable, exited or failed an assertion. If no checker reports that
-/// as a violation, the server has rightly refused corrupted files, and the kind is `Detected`.
+/// Returns the symptom of a server that stayed unavailable, exited or failed an assertion. The checkers allow a server
+/// to refuse corrupted files. They then report no violation, and the kind is `Detected`: it detected the corruption.
 pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<Symptom> {
     let violation = violations(findings).find(|finding| is_server_finding(finding));
-    let error = history.notes_of::<CrashRecovery>().find_map(|note| note.error);
-    let summary = error
+    let recovery_error = history.notes_of::<CrashRecovery>().find_map(|note| note.error);
+    let summary = recovery_error
         .or_else(|| history.notes_of().next().map(|crash| describe_crash(&crash)))
         .or_else(|| Some(violation?.summary.clone()))?;
     let kind = if violation.is_some() { SymptomKind::Violation } else { SymptomKind::Detected };

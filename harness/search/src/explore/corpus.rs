@@ -1,7 +1,7 @@
-//! The corpus of the coverage-guided search. For each coverage mark (a code location, log line or file operation), it
-//! keeps the recipes of runs that reached it. A recipe lists a run's random choices; mutating it gives a similar run. A
-//! mark is picked in inverse proportion to how often it was reached or picked before. So the search moves on even from
-//! a mark that was reached once by luck. Source: Lemieux and Sen, "FairFuzz", ASE 2018.
+//! The corpus of the coverage-guided search. A *mark* is a code location, log line or file operation that a run can
+//! reach. A *recipe* lists a run's random choices, so mutating it gives a similar run. The corpus keeps recipes by
+//! mark, and prefers to mutate those of rare marks. Every mutation lowers the mark's weight, so the search does not get
+//! stuck on a mark that was reached once by luck. Source: Lemieux and Sen, "FairFuzz", ASE 2018.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -17,7 +17,7 @@ use super::space::Recipe;
 const FRESH_RATIO: f64 = 0.5;
 /// Mutation starts only after this many runs have ended, because at first every mark is rare.
 const RUNS_MIN: u64 = 20;
-/// How many recipes are kept for a mark: the latest.
+/// Each mark keeps the recipes of this many of the latest runs that reached it.
 const RECIPES_MAX: usize = 4;
 /// Limits the number of marks, because log lines with random words would add marks without end.
 const MARKS_MAX: usize = 2000;
@@ -55,7 +55,7 @@ impl Corpus {
         self.runs
     }
 
-    /// Removes the counts and recipes that a shard's corpus copied from `base`, the corpus it started with.
+    /// Removes what this corpus inherited from `base`, so that merging the corpora of parallel searches counts it once.
     pub(super) fn subtract(&mut self, base: &Corpus) {
         self.runs = self.runs.saturating_sub(base.runs);
         for (mark, inherited) in &base.marks {
@@ -85,7 +85,7 @@ impl Corpus {
         if self.runs < RUNS_MIN || rng.random_bool(FRESH_RATIO) {
             return None;
         }
-        // A mark that most runs reach says nothing about a recipe.
+        // Only marks that fewer than half of the runs reach are candidates: the others need no special recipe.
         let rare = self.marks.iter().filter(|(_, entry)| entry.runs * 2 < self.runs).collect_vec();
         let chosen = rare
             .choose_weighted(rng, |(_, entry)| ((entry.runs + entry.variations) as f64).recip());

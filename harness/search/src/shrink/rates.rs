@@ -1,4 +1,5 @@
-//! Runs the candidate plans of shrinking, counts how many runs of each reproduce the anomaly, and saves the best plan.
+//! Shrinking looks for a smaller plan that still shows the anomaly of a failed run. Runs are not deterministic, so this
+//! module runs each candidate plan several times, counts the runs that reproduce the anomaly, and saves the best plan.
 
 use std::path::Path;
 use std::time::Instant;
@@ -25,13 +26,13 @@ impl fmt::Display for ReproRate {
 }
 
 impl Shrinker<'_> {
-    /// Returns whether `plan` shows the anomaly in most of its runs, or `None` if there is no time left.
+    /// Returns whether most runs of `plan` (all, with `requires_all_runs`) show the anomaly. `None`: see `measure`.
     pub(super) fn reproduces(&mut self, plan: &Plan) -> Option<bool> {
         let runs = self.options.runs_per_candidate;
         self.reproduces_at_least(plan, if self.requires_all_runs { runs } else { runs / 2 + 1 })
     }
 
-    /// Like `measure`, but also saves `plan` if it reproduces the anomaly and the halved schedule is not smaller.
+    /// Calls `measure`, and saves `plan` if it reproduces, unless `halve_faults` has found a much smaller plan.
     pub(super) fn reproduces_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
         let is_reproduced = self.measure(plan, runs)?;
         if is_reproduced && self.halved_if_better(&plan.faults).is_none() {
@@ -40,13 +41,13 @@ impl Shrinker<'_> {
         Some(is_reproduced)
     }
 
-    /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` if the search must end.
+    /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` after the deadline or an error.
     pub(super) fn measure(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
         if self.failure.is_some() || Instant::now() >= self.options.deadline {
             return None;
         }
         if configuration::sequence(&plan.suite, &plan.faults).is_err() {
-            // A reconfiguration depends on an earlier one that was left out.
+            // The nodes would refuse one of this plan's configuration changes, because an earlier one was removed.
             return Some(false);
         }
         let (number, runs) = (self.tried.len() + 1, self.options.runs_per_candidate);
@@ -70,11 +71,11 @@ impl Shrinker<'_> {
     /// Returns the candidate that showed the anomaly most often, if any did. Ties go to the earlier, smaller candidate.
     /// The original plan is returned only if no other showed it.
     pub(super) fn most_reproducible_plan(&self) -> Option<Plan> {
-        let shown = self.tried.iter().rev().filter(|(_, shown)| *shown > 0);
-        shown.max_by_key(|(plan, shown)| (*plan != self.plan, *shown)).map(|(plan, _)| plan.clone())
+        let tried = self.tried.iter().rev().filter(|(_, shown)| *shown > 0);
+        tried.max_by_key(|(plan, shown)| (*plan != self.plan, *shown)).map(|(plan, _)| plan.clone())
     }
 
-    /// Writes `plan` as the result, with its rate in a comment.
+    /// Writes `plan` to the output file, with its rate in a comment. An earlier search's result is backed up first.
     pub(super) fn save(&self, plan: &Plan) -> Result<()> {
         let (out, rate) = (&self.options.output_file, self.repro_rate(plan));
         let kind = one_line(&self.signature.to_string(), 200);

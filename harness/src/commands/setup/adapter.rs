@@ -1,5 +1,5 @@
-//! `schism adapter check`: tests that a user's client program follows schism's JSON-lines client protocol. It sends a
-//! few register operations through the client to a running server.
+//! `schism adapter check`: tests that an *adapter* (a client program that the user wrote) follows schism's JSON-lines
+//! protocol. It reads and writes one key through the adapter, on a server that is already running.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -51,19 +51,19 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) fn adapter(arguments: &AdapterArguments) -> Result<u8, Failure> {
     let AdapterCommand::Check(arguments) = &arguments.command;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let failed = block_on(&runtime.map_err(Failure::harness)?, check(arguments))?;
-    print_text(match failed {
+    let failure_count = block_on(&runtime.map_err(Failure::harness)?, check(arguments))?;
+    print_text(match failure_count {
         0 => "\nThe client follows the protocol.",
         _ => "\nThe client does not follow the protocol.",
     })?;
-    Ok(u8::from(failed > 0))
+    Ok(u8::from(failure_count > 0))
 }
 
 /// Runs every test, prints its result, and returns how many have failed.
 async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
-    let mut failed = 0;
+    let mut failure_count = 0;
     let mut report = |test: &str, result: Result<()>| {
-        failed += usize::from(result.is_err());
+        failure_count += usize::from(result.is_err());
         print_text(&match result {
             Ok(()) => format!("ok      {test}"),
             Err(error) => format!("failed  {test}\n        {error:#}"),
@@ -93,14 +93,14 @@ async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
     report("writes", written)?;
     let read_back = expect_reply(&mut *client, &read, &key, Value::Nil, &Value::Int(7)).await;
     report("reads what it wrote, as a number", read_back)?;
-    let other = async {
-        let mut other = connector.connect(arguments.node, TIMEOUT).await?;
-        expect_reply(&mut *other, &read, &key, Value::Nil, &Value::Int(7)).await
+    let second_read = async {
+        let mut second_client = connector.connect(arguments.node, TIMEOUT).await?;
+        expect_reply(&mut *second_client, &read, &key, Value::Nil, &Value::Int(7)).await
     };
-    report("reads it through a second client", other.await)?;
+    report("reads it through a second client", second_read.await)?;
     let rejected = expect_rejection(&mut *client, &key).await;
     report("rejects an unsupported operation, and keeps running", rejected)?;
-    Ok(failed)
+    Ok(failure_count)
 }
 
 async fn invoke(

@@ -23,7 +23,7 @@ pub(crate) enum UnpackLocation<'a> {
 }
 
 impl RecordedRun {
-    /// Whether `path` is a run of schism, a crash state or a bundle, as opposed to another tool's history.
+    /// Whether `path` is a run of schism (even one with files withheld from upload), a crash state or a bundle.
     pub(crate) fn exists_at(path: &Path) -> bool {
         Bundle::is_archive(path)
             || Bundle::run_dir_in(path).is_some()
@@ -52,7 +52,7 @@ impl RecordedRun {
                 secrets::add_document(&serde_yaml::to_value(commands)?);
             }
             RecordedRunKind::CrashState(Some(Box::new(state)))
-        // Older bundles have a crash state's report, marked by this network mode, but not its files.
+        // An older bundle has only the report of a crash state. It is recognized by its special `network_mode` value.
         } else if results::load_info(&run).is_ok_and(|info| info.network_mode == NETWORK_MODE) {
             RecordedRunKind::CrashState(None)
         } else if Recording::is_in(run.path()) {
@@ -88,7 +88,7 @@ impl RecordedRun {
 
     fn open_plan(path: &Path) -> Result<RecordedRun> {
         let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-        // The plan file of a crash state opens that state, because running the plan would crash at another point.
+        // The plan file of a crash state opens the saved state: rerunning the plan would crash at another point.
         if let Some(parent) = path.parent().filter(|dir| RecordedRun::exists_at(dir))
             && let state @ RecordedRun { kind: RecordedRunKind::CrashState(_), .. } =
                 RecordedRun::open_directory(parent)?
@@ -105,12 +105,12 @@ fn ensure_single_run(run: &RunDirectory) -> Result<()> {
     if RecordedRun::exists_at(run.path()) || run.history().exists() {
         return Ok(());
     }
-    let list = |path: &Path| {
+    let subdirs = |path: &Path| {
         let entries = path.read_dir().into_iter().flatten().flatten();
         itertools::sorted(entries.map(|entry| entry.path()).filter(|path| path.is_dir()))
     };
-    let mut below = list(run.path()).chain(list(run.path()).flat_map(|dir| list(&dir)));
-    let Some(example) = below.find(|dir| RecordedRun::exists_at(dir)) else { return Ok(()) };
+    let mut nested = subdirs(run.path()).chain(subdirs(run.path()).flat_map(|dir| subdirs(&dir)));
+    let Some(example) = nested.find(|dir| RecordedRun::exists_at(dir)) else { return Ok(()) };
     let (path, example) = (run.path().display(), example.display());
     bail!("{path} is no run directory; name a result in it, such as {example}")
 }

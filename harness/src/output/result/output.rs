@@ -10,7 +10,7 @@ use store_cli::{Failure, HARNESS_FAILED};
 
 use crate::output::{exit_code, print_stdout, print_text, style};
 
-/// The version of the events of `--output ndjson`.
+/// The version of the NDJSON event format, which the first event reports as `format`.
 const NDJSON_VERSION: u64 = 1;
 
 /// Format of standard output.
@@ -75,7 +75,7 @@ impl ResultFormat {
         self.print_json_line(&NdjsonEvent::RunEnded(run));
     }
 
-    /// Prints the final result. `report` summarizes `record`, and `directory` holds the report files.
+    /// Prints the result of a batch. JSON has all runs in `record`; other formats print only the summary, `report`.
     pub(crate) fn print_result(
         self,
         record: &BatchRecord,
@@ -85,9 +85,9 @@ impl ResultFormat {
     ) -> Result<(), Failure> {
         match self {
             ResultFormat::Text => {
-                let file = directory
+                let report_line = directory
                     .map(|dir| format!("\nReport  {}", dir.join(Report::MARKDOWN).display()));
-                print_text(&(report.text(style()) + &file.unwrap_or_default()))
+                print_text(&(report.text(style()) + &report_line.unwrap_or_default()))
             }
             ResultFormat::Json => print_stdout(&record.to_json(report).map_err(Failure::harness)?),
             ResultFormat::Ndjson => {
@@ -107,7 +107,7 @@ impl ResultFormat {
         if self == ResultFormat::Ndjson
             && let Ok(text) = serde_json::to_string(line)
         {
-            // A print error must not stop the runs, whose results are also saved. Printing the final line reports it.
+            // Ignore a print error, so that the runs continue. If it persists, `print_result` reports it at the end.
             let _ = print_stdout(&text);
         }
     }

@@ -1,5 +1,5 @@
-//! The thread that owns the node's process in an agent, the program that runs a node on a remote host. It executes the
-//! harness's calls, and periodically sends the process status and new log output back to the harness.
+//! An *agent* is the program that runs one node on a remote host. This is its thread that owns the node's process. The
+//! thread executes the harness's calls, and periodically sends the process status and new log output to the harness.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Seek};
@@ -32,12 +32,12 @@ struct Supervisor {
     sync_watch: Option<FsyncWatch>,
     /// The node's log, positioned after the output that was already read.
     log: File,
-    /// The first bytes of a UTF-8 character that the node has not finished writing.
+    /// Log output that was read but not sent. Between messages, it holds at most an incomplete UTF-8 character.
     unsent: Vec<u8>,
     outbox: Sender<FromAgent>,
 }
 
-/// Starts the thread. `calls` carries each call with its id; closing it kills the node and ends the thread.
+/// Starts the thread, with the node's files in `home`. `calls` carries (id, call); closing it kills the node.
 pub(super) fn spawn(
     home: &Path,
     calls: UnboundedReceiver<(u64, NodeCall)>,
@@ -114,13 +114,13 @@ impl Supervisor {
         // If the process cannot be inspected, the next command fails and reports the cause.
         let exit = instance.exit_status().unwrap_or_default();
         let status = ProcessStatus { exit, waited: instance.cpu_wait() };
-        // After a read error, the remaining output is sent with a later status.
-        let length = self.log.metadata().map_or(0, |file| file.len());
+        // Long output is split, and only the last message reports the exit. After a read error, a later call resumes.
+        let log_length = self.log.metadata().map_or(0, |file| file.len());
         while (&self.log)
             .take(OUTPUT_BYTES_MAX)
             .read_to_end(&mut self.unsent)
             .is_ok_and(|bytes| bytes > 0)
-            && self.log.stream_position().is_ok_and(|position| position < length)
+            && self.log.stream_position().is_ok_and(|position| position < log_length)
         {
             let output = take_text(&mut self.unsent);
             self.send(FromAgent::Status(ProcessStatus { exit: None, ..status }, output));

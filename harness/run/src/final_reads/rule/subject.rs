@@ -1,5 +1,6 @@
-//! Describes one workload for the final reads: what each kind of round sends to the nodes, and which checkers wait for
-//! the results. "Local" reads return a node's own copy of a key; "ordinary" reads are those that clients send.
+//! Decides what one workload sends in the *final reads* at the end of a run, and which checkers wait for the results.
+//! A *round* is one batch of reads sent to each node. *Local* reads return a node's own copy of a key, *ordinary* reads
+//! are those of clients, and a *drain* empties a queue or log. *Obligations* are what a checker requires of each key.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,11 +21,10 @@ pub(crate) struct CheckedWorkload {
     pub(super) index: usize,
     pub(crate) inner: Arc<dyn Workload>,
     checkers: Vec<Box<dyn Checker>>,
-    /// What each checker needs from the final reads.
     needs: Vec<Needs>,
     /// Whether the suite asks to compare replicas, so that the run is Unknown without local reads.
     pub(super) demands_local_reads: bool,
-    /// How many nodes hold each key. 0: only the nodes know.
+    /// How many nodes hold each key, or 0 if the suite does not tell.
     pub(super) replicas: usize,
     /// The replication factor that the target's definition declares in `replicas`.
     pub(super) declared_replicas: Option<usize>,
@@ -42,13 +42,13 @@ impl CheckedWorkload {
         let target = suite.cluster.target();
         let replicas = target.replica_count(suite, workload.describe().keyspace);
         let checkers = workload.checkers(replicas, &Budget::default());
-        let is_isolated = target.info.isolated_reads.is_some();
+        let has_isolated_reads = target.info.isolated_reads.is_some();
         CheckedWorkload {
             index,
             needs: checkers.iter().map(|checker| checker.needs()).collect(),
             checkers,
             demands_local_reads: config.workload.demands_local_reads()
-                || is_isolated && config.workload.compares_replicas(),
+                || has_isolated_reads && config.workload.compares_replicas(),
             replicas,
             declared_replicas: target.info.declared_replicas,
             needs_all_replicas: needs_all_replicas(&*workload),
@@ -62,12 +62,12 @@ impl CheckedWorkload {
         self.inner.describe().keyspace
     }
 
-    /// Returns what a round of this `kind` sends to each node: nothing if the workload has no such stage.
+    /// Returns what a round of this `kind` sends to each node. It is empty if the workload skips such rounds.
     pub(super) fn invocations(&self, cx: &RuleContext<'_>, kind: RoundKind) -> Vec<Invocation> {
         let history = cx.history;
         let local = self.inner.describe().replica_reads(&history.keys(self.keyspace()));
         let transactions = || final_transactions(&*self.inner, history);
-        // A replica that may still lag would answer a transaction with stale data, which is no violation.
+        // Transactions and drains wait for convergence, because a lagging replica may legally return stale data.
         let has_had_time = cx.cluster_state.target != TargetState::Unsettled
             && (cx.is_quiescent == Some(true) || self.was_compared_in_time(cx));
         match kind {
@@ -97,8 +97,8 @@ impl CheckedWorkload {
                 || self.has_obligations(RoundKind::Ordinary))
     }
 
-    /// Returns the nodes whose reads in a round of this `kind` are recorded as replica reads, which hides them from the
-    /// checkers of client operations. Each comes with the `version` that marks such a read.
+    /// Returns the nodes whose ordinary reads in a round of this `kind` are recorded as local reads, which only
+    /// checkers of the final state see. Each node maps to the marker that the history stores as its reads' `version`.
     pub(super) fn reads_recorded_as_local(
         &self,
         cx: &RuleContext<'_>,
@@ -115,8 +115,8 @@ impl CheckedWorkload {
         let mut nodes =
             if kind == RoundKind::Ordinary { cx.cluster_state.members.clone() } else { Vec::new() };
         if cx.is_crash_state() || self.awaits(AwaitedData::Elements) {
-            let placed = self.client_nodes(&cx.cluster_state);
-            nodes.retain(|node| !placed.contains(node));
+            let client_nodes = self.client_nodes(&cx.cluster_state);
+            nodes.retain(|node| !client_nodes.contains(node));
         }
         let lacks_local_reads = cx.rounds.lacks_local_reads(self.keyspace());
         let version = if lacks_local_reads { INFERRED_VERSION } else { Operation::ORDINARY_READ };

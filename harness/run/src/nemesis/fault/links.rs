@@ -1,5 +1,5 @@
-//! Compares the packet counters of impaired links with the requested delay, loss and other impairments, to decide
-//! whether they took effect. `sum` is the total over all affected links, and `how` the requested impairment.
+//! Decides whether an *impairment* (delay, loss, duplication, reordering, corruption or a rate limit) took effect, from
+//! the packet counters of the network emulator. `sum` always holds the counters summed over all impaired links.
 
 use std::time::Duration;
 
@@ -19,9 +19,9 @@ const PACKET_BITS_MIN: u64 = 66 * 8;
 /// Above this rate limit in bits per second, the time to send a small packet is hidden by the emulator's own overhead.
 /// The limit then shows only in throttled or dropped packets, not in the mean delay.
 const MEASURABLE_RATE_MAX: u64 = 10_000_000;
-/// Affected packets are attributed to a fault only if the expected number of packets that it affects is at least this.
+/// A fault gets credit for lost or altered packets only if probability × packet count is at least this.
 const EXPECTED_PACKETS_MIN: f64 = 0.01;
-/// If this many random events are expected, the probability that none occurs is one in half a billion.
+/// An effect counts as certain if it is expected this many times: the chance of none is then one in half a billion.
 const CERTAIN_COUNT_MIN: f64 = 20.0;
 
 /// Records as evidence what happened to packets on the `impaired` links between two readings of the counters.
@@ -41,8 +41,8 @@ pub fn measure_links(
 /// Returns the counters of the links that emulate a WAN, which are impaired for the whole run.
 ///
 /// *Errors*: if the counters prove that the configured impairment was not applied.
-pub(crate) fn measure_wan(wan: &Impaired, carried: &LinkStatistics) -> Result<Wan> {
-    let sum = sum_increase(&wan.links, &LinkStatistics::new(), carried);
+pub(crate) fn measure_wan(wan: &Impaired, counters: &LinkStatistics) -> Result<Wan> {
+    let sum = sum_increase(&wan.links, &LinkStatistics::new(), counters);
     let note =
         Wan(named_measurements(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
     if lacks_expected_effect(&wan.how, &sum) {
@@ -97,7 +97,7 @@ fn zip_counters(
     }
 }
 
-/// Returns whether the measurements show the requested impairment: at least one effect, and no effect that is missing.
+/// Returns whether the counters show at least one requested effect, and lack none that was almost certain to occur.
 fn shows_impairment(impairment: &Impairment, sum: &LinkCounters) -> bool {
     let mean = mean_delay(sum);
     let delay_min = if impairment.reorder > 0.0 {
@@ -111,14 +111,14 @@ fn shows_impairment(impairment: &Impairment, sum: &LinkCounters) -> bool {
     let was_rate_limited = impairment.rate.is_some_and(|rate| {
         sum.throttled + sum.overflowed > 0 || rate <= MEASURABLE_RATE_MAX && mean >= send_time(rate)
     });
-    let requested = [
+    let probabilities_and_counts = [
         (impairment.loss, sum.lost),
         (impairment.duplicate, sum.duplicated),
         (impairment.reorder, sum.overtaken),
         (impairment.corrupt, sum.corrupted),
     ];
     // Ignore a count that this fault is very unlikely to have caused: it comes from an overlapping fault.
-    let has_affected_packets = requested.into_iter().any(|(probability, count)| {
+    let has_affected_packets = probabilities_and_counts.into_iter().any(|(probability, count)| {
         count > 0 && probability * sum.packets.max(sum.delivered) as f64 >= EXPECTED_PACKETS_MIN
     });
     (was_delayed || was_rate_limited || has_affected_packets)
@@ -127,8 +127,8 @@ fn shows_impairment(impairment: &Impairment, sum: &LinkCounters) -> bool {
 
 /// Returns whether an expected effect is missing that should almost certainly have occurred.
 ///
-/// Rare effects may not occur in a short time, duplicates may be dropped because a queue is full,
-/// and a packet that skips the delay overtakes others only if there are any.
+/// Three cases are excused. A rare effect may not occur in a short time. A full queue may drop the duplicates.
+/// Reordering is never required, because a packet that skips the delay may have no other packet to overtake.
 fn lacks_expected_effect(impairment: &Impairment, sum: &LinkCounters) -> bool {
     let delayed_packets = sum.delivered as f64 * (1.0 - impairment.reorder);
     let lacks_delay =
@@ -144,8 +144,8 @@ fn lacks_expected_effect(impairment: &Impairment, sum: &LinkCounters) -> bool {
     lacks_delay || random_effects.into_iter().any(is_missing)
 }
 
-/// Returns half of the expected mean delay, in which packets that skip the delay count as zero.
-/// Half leaves room for jitter.
+/// Returns half of the expected mean delay, as a lower bound that leaves room for jitter. The emulator reorders packets
+/// by sending them without delay, so those count as zero.
 fn half_of_delay(impairment: &Impairment) -> Duration {
     impairment.delay.mul_f64((1.0 - impairment.reorder) / 2.0)
 }

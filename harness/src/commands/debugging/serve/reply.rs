@@ -1,4 +1,4 @@
-//! The replies and errors of the pages of `schism serve`, which the module `http` turns into HTTP responses.
+//! What the page handlers of the web server `schism serve` return. The module `http` turns it into HTTP responses.
 
 use std::fmt::Display;
 use std::fs::File;

@@ -19,7 +19,7 @@ use crate::output::{ResultOptions, SnapshotOptions};
 /// Arguments of `schism check`
 #[derive(Debug, Args)]
 #[command(after_help = CHECK_EXAMPLES)]
-// This command always prints every result.
+// `--verbose` is hidden, because this command always prints every result.
 #[command(mut_arg("verbose", |argument| argument.hide(true)))]
 #[command(mut_arg("json", |arg| arg.help("Print a JSON array with each history's path, verdict and findings")))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
@@ -28,7 +28,7 @@ pub(crate) struct CheckArguments {
     /// etcd's robustness tests; a crash state; or a bundle
     #[arg(required = true, value_name = "FILE")]
     pub(super) histories: Vec<PathBuf>,
-    /// Properties to check; inferred if omitted. For a run, some of those in its plan
+    /// Properties to check; inferred if omitted. For a run, they must be in its plan
     #[arg(short = 'p', long = "property", value_name = "PROPERTY", value_delimiter = ',',
         value_parser = property_parser(), hide_possible_values = true)]
     pub(super) named_properties: Vec<NamedProperty>,
@@ -42,10 +42,10 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
-    /// Which earlier updates of a register an update must win over, for lost-writes and resurrection
+    /// Which earlier updates of a register an update must overwrite, for lost-writes and resurrection
     #[arg(long, value_name = "RULE", conflicts_with = "verify", value_parser = conflicts_parser())]
     conflicts: Option<Conflicts>,
-    /// Treat the results of updates as plain acknowledgements
+    /// Ignore the values that updates return; use only their success
     #[arg(long)]
     ignore_results: bool,
     /// Execute the checker commands of a run directory that you trust

@@ -1,6 +1,6 @@
-//! Handles `schism ctl await`: calls that wait for an event (a `Trigger`) in a live cluster. Each call has its own
-//! listener, so several can wait at once. *Bindings* map selectors such as `leader` to nodes. `self.round`
-//! is the scenario that records the session's steps for a replay.
+//! Handles `schism ctl await`, which waits for an event (a `Trigger`) in a cluster that `schism up` keeps running. Each
+//! call has its own listener, so several can wait at once. A completed wait is recorded as a step of the scenario (the
+//! script for a replay) in `self.round`. *Bindings* say which node a selector such as `leader` currently stands for.
 
 use anyhow::{Result, bail};
 use cluster::Cluster;
@@ -27,7 +27,7 @@ impl LiveScenario {
             let mut bindings = self.round.bindings.clone();
             validate_step(&call.step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
         }
-        // Here `leader` is the node that led before the last fault, as in `await exit leader`.
+        // Keep a known leader: after a kill, `await exit leader` must mean the killed node, and not its successor.
         let must_find_leader = call.step.needs_leader() && self.round.bindings.leaders.is_empty();
         if must_find_leader || *trigger == Trigger::Leader {
             match self.refresh_bindings(call, cx) {
@@ -37,7 +37,7 @@ impl LiveScenario {
         }
         let state = match trigger {
             Trigger::Leader => {
-                call.answer = leader_answer(&self.round.bindings.order[0]);
+                call.answer = leader_answer(&self.round.bindings.order[0]); // The leader is first.
                 return Ok(CallState::Done);
             }
             Trigger::NewLeader | Trigger::LeaderOf(_) | Trigger::NewLeaderOf(_) => {
