@@ -1,4 +1,4 @@
-//! Fills the registry with the built-in targets and faults, and lets users of the library add their own.
+//! Fills the registry, in which suites look up targets and faults by name. Users of the library can add targets to it.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use run::nemesis::fault::{SCENARIO, kind};
 
 inventory::submit!(BuiltIns(built_ins));
 
-/// The seeds of explorations depend on this order.
+/// Add new faults at the end: `schism explore` draws by position, so another order changes what a seed tests.
 static FAULTS: &[FaultKind] = &[
     kind::<faults::partition::Partition>(),
     kind::<faults::impair::Impair>(),
@@ -60,9 +60,9 @@ fn built_ins() -> Registry {
 
 /// Lets the suites of this process name `target` in `cluster.target`.
 ///
-/// It replaces a built-in target of that name with a Python or S3 client, such as `mysql` or `minio`.
+/// If a built-in target with a Python or S3 client (such as `mysql` or `minio`) has that name, `target` replaces it.
 ///
-/// *Panics* if the name is taken otherwise, or if the target has no port.
+/// *Panics* if any other target has that name, or if `target` declares no port.
 ///
 /// ```
 /// use std::sync::Arc;

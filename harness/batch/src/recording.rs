@@ -25,8 +25,8 @@ impl vm::Console for GuestConsole<'_> {
         self.0.message(line);
     }
 
-    fn status(&self, silence: Duration, text: &str) {
-        status_line::update(silence, || printable::for_log(text, false));
+    fn status(&self, log_interval: Duration, text: &str) {
+        status_line::update(log_interval, || printable::for_log(text, false));
     }
 
     fn signal_count(&self) -> u8 {
@@ -34,7 +34,7 @@ impl vm::Console for GuestConsole<'_> {
     }
 }
 
-/// Runs and records the cluster in a guest. Only setup errors are returned; later ones are in the outcome.
+/// Runs and records the cluster in a guest. Only setup errors are an `Err`; later errors are in [`RunEnd::error`].
 pub fn record(
     plan: &Plan,
     directory: &RunDirectory,
@@ -56,7 +56,7 @@ pub fn record(
     Ok(run_guest(observer, |console| Tools::find()?.record(&run, console)))
 }
 
-/// Replays `recording` into `directory`, and waits for a debugger at `stop`.
+/// Replays `recording` into `directory`. If `stop` is given, the guest pauses there and waits for a debugger.
 pub fn replay(
     recording: &Recording,
     directory: &RunDirectory,
@@ -76,7 +76,7 @@ fn run_guest(
         error: Some(format_error_chain(&error)),
         ..RunEnd::default()
     });
-    // With findings present, the host does not run the plan's checker commands, which belong in the guest.
+    // Checker commands (the user's own checker programs) run only in the guest. `None` would make the host run them.
     outcome.command_findings.get_or_insert_default();
     outcome
 }
@@ -87,10 +87,10 @@ pub fn run_in_guest(
     directory: &RunDirectory,
     network_mode: NetworkMode,
 ) -> Result<()> {
-    let network_mode = format!("{} in QEMU", network_mode.enter()?.network_mode);
+    let mode_label = format!("{} in QEMU", network_mode.enter()?.network_mode);
     let mut outcome =
-        run_cluster(plan, directory, network_mode, &ProgressDisplay::new(plan.faults.len()), None);
-    // Checker commands may read files that exist only in the guest. A cluster that never started has no history.
+        run_cluster(plan, directory, mode_label, &ProgressDisplay::new(plan.faults.len()), None);
+    // Checker commands may read files that exist only in the guest. `origin` is `None` if there is no history.
     if outcome.origin.is_some() && !checking::checker_commands(plan).is_empty() {
         let history = checking::read_history(&directory.history())?;
         outcome.command_findings =

@@ -19,25 +19,25 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// A measurement in progress. Dropping it ends the measurement.
 pub struct FsyncWatch {
-    running: watch::Sender<bool>,
+    stop: watch::Sender<bool>,
     thread: JoinHandle<Option<Duration>>,
 }
 
 impl FsyncWatch {
     pub(super) fn start(directory: &Path) -> FsyncWatch {
-        let (directory, (running, stopped)) = (directory.to_owned(), watch::channel(false));
-        FsyncWatch { running, thread: spawn_blocking(move || slowest_sync(&directory, &stopped)) }
+        let directory = directory.to_owned();
+        let (stop, stopped) = watch::channel(false);
+        FsyncWatch { stop, thread: spawn_blocking(move || slowest_sync(&directory, &stopped)) }
     }
 
     /// Returns the duration of the slowest fsync, or `None` if none succeeded.
     pub(super) async fn finish(self) -> Result<Option<Duration>> {
-        drop(self.running);
+        drop(self.stop);
         Ok(self.thread.await?)
     }
 }
 
-/// Returns the duration of the slowest fsync in `directory` until `stopped` changes or its sender
-/// is dropped, or `None` if none succeeded. Blocks its thread.
+/// Blocks until `stopped` changes or its sender is dropped. Returns the slowest fsync in `directory`, if any succeeded.
 fn slowest_sync(directory: &Path, stopped: &watch::Receiver<bool>) -> Option<Duration> {
     let path = directory.join("sync-watch");
     let mut file = File::create(&path).ok()?;
@@ -66,19 +66,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_ends_when_it_is_told_to_or_nobody_can_tell_it_and_leaves_no_file() {
+    fn stops_on_a_signal_or_a_dropped_sender_and_leaves_no_file() {
         let directory = tempfile::tempdir().unwrap();
-        for is_told in [true, false] {
+        for sends_stop in [true, false] {
             let (stop, stopped) = watch::channel(false);
-            let watching = thread::scope(|scope| {
-                let watching = scope.spawn(|| slowest_sync(directory.path(), &stopped));
-                if is_told {
+            let slowest = thread::scope(|scope| {
+                let watcher = scope.spawn(|| slowest_sync(directory.path(), &stopped));
+                if sends_stop {
                     stop.send_replace(true);
                 }
                 drop(stop);
-                watching.join().unwrap()
+                watcher.join().unwrap()
             });
-            assert!(watching > Some(Duration::ZERO));
+            assert!(slowest > Some(Duration::ZERO));
             assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 0);
         }
         let (_stop, stopped) = watch::channel(false);

@@ -1,13 +1,13 @@
 //! The `rollback` fault: copies a node's data directory, and restarts the node on that old copy when the fault ends.
 //!
-//! The node is paused during the copy, so the copy is a state that a kill could have left. A server that notices the
-//! rollback may exit instead of catching up. That is not a crash: the node is restarted with an empty directory.
+//! The node is paused during the copy, so the copy is a state that a kill could have left. A restarted server may fetch
+//! the missing writes (*catch up*) or exit. An exit is not a crash: the node is restarted with an empty directory.
 
 use std::slice::from_ref;
 
 use super::prelude::*;
 
-/// The state of one active `rollback` fault. Its act (planned injection) is the name of the node.
+/// The state of one active `rollback` fault. The plan stores only the node's name for it (`Fault::Act`).
 pub struct Rollback {
     node: String,
     stage: Stage,
@@ -62,9 +62,9 @@ impl Nemesis for Rollback {
             cx.evidence.note("files copied", NOT_RUNNING);
             return Ok(());
         }
-        let copied = cx.cluster.disk(&self.node)?.save_copy();
+        let copy_result = cx.cluster.disk(&self.node)?.save_copy();
         cx.cluster.resume(&self.node).await?;
-        let copied = copied?;
+        let copied = copy_result?;
         cx.evidence.note("files copied", copied.files);
         cx.evidence.note("bytes copied", copied.bytes);
         self.stage = Stage::Copied;
@@ -75,9 +75,9 @@ impl Nemesis for Rollback {
         if self.stage != Stage::Copied || !kill_node(&mut cx, &self.node).await? {
             return Ok(Healed::Over);
         }
-        let changed = cx.cluster.disk(&self.node)?.roll_back()?;
-        cx.evidence.set_effective(changed > 0);
-        cx.evidence.note("files rolled back", changed);
+        let changed_files = cx.cluster.disk(&self.node)?.roll_back()?;
+        cx.evidence.set_effective(changed_files > 0);
+        cx.evidence.note("files rolled back", changed_files);
         self.stage = Stage::Restored;
         Healed::restart(from_ref(&self.node), cx.cluster).await
     }

@@ -1,5 +1,5 @@
 //! Executes and checks one run for `run`, `replay` and `up`, and turns its verdict into an exit code. The [`Pipeline`]
-//! does the work. `repro`, the repro command, is the command line that the reports show for reproducing the run.
+//! does the work. The parameter `repro` is the command line that the reports show for reproducing the run.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -52,10 +52,10 @@ pub(crate) fn execute_run(
     }
     let outcome =
         recording::record(plan, directory, network_mode, &Terminal).map_err(Failure::harness)?;
-    // For a recorded run, the repro command is the exact replay.
+    // A recorded run is reproduced by replaying the recording, not by running the plan again.
     let path = shell_word(directory.path());
-    let repro = format!("{} replay --exact {path}{}", program_name(), checkers.flags());
-    check_run(plan, directory, &outcome, &repro, checkers, None)
+    let exact_repro = format!("{} replay --exact {path}{}", program_name(), checkers.flags());
+    check_run(plan, directory, &outcome, &exact_repro, checkers, None)
 }
 
 /// Checks the history of a finished run, writes the reports, and returns the exit code. `outcome` says whether the
@@ -93,8 +93,8 @@ fn with_pipeline(
     work(&pipeline).map(exit_code).map_err(Failure::harness)
 }
 
-/// Adjusts the verdict's exit `code` by the run's `status`. It becomes 0 if all failures are known ones, or if the run
-/// only had a user's command (`schism up`) and that succeeded. It becomes 2 if the run is undecided or interrupted.
+/// Returns the run's exit code, given its verdict's `code`. It is 0 if the suite lists every failure as known, or if
+/// `schism up` only ran a user's command and that succeeded. It is 2 if the run is undecided or was interrupted.
 pub(crate) fn adjust_exit_code(code: u8, status: Option<Status>) -> u8 {
     match status {
         Some(Status::Known | Status::Passed) => exit_code(Verdict::Valid),

@@ -25,7 +25,7 @@ impl WaiveOption {
     }
 }
 
-/// Fails early if some of the `gaps` that are known in advance are not waived, because the test could never pass.
+/// Fails before the test runs if one of `gaps`, which are known in advance, has no waiver: the test could never pass.
 pub(crate) fn ensure_gaps_waived(
     gaps: impl IntoIterator<Item = Undecided>,
     waivers: &[Waiver],

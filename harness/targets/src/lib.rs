@@ -7,7 +7,7 @@
 //! - **In Rust**: implement `describe` and `launch` of [`Target`] in a new file here, add its
 //!   `pub mod` line below, and add `Arc::new(targets::name::Name)` to `targets` in
 //!   `harness/src/registry.rs`. Copy the example of `register_target` in that file, but import
-//!   from `plan::Plan`, `plan::targets` and `workloads::Protocol`, because this crate is below `harness::api`.
+//!   from `plan::Plan`, `plan::targets` and `workloads::Protocol`, because this crate cannot use `harness`.
 
 mod compose;
 
@@ -58,7 +58,7 @@ pub const YAML_TARGETS: &[ReadyMadeTarget] = &[
     yaml!("couchdb", "Conda: conda install -c conda-forge couchdb"),
 ];
 
-/// Builds a target from `overrides`, a suite's `target` section, and `base`, the built-in target named in its `like`.
+/// Builds a target from a suite's `target` section, `overrides`. If its key `like` names a built-in, that is `base`.
 pub fn build(
     overrides: &Description,
     base: Option<&ReadyMadeTarget>,
@@ -69,6 +69,6 @@ pub fn build(
     })
 }
 
-// Fills the registry, so that tests can parse suites.
+// Linking `harness` fills the registry of targets and faults, which the tests need to parse suites.
 #[cfg(test)]
 use harness as _;

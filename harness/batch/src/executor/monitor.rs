@@ -1,4 +1,5 @@
-//! Implements `crash::Monitor`, so that a search of crash states obeys the executor's time limit and status line.
+//! Lets `schism crash-points`, which tests the disk states that a crash could leave, stop when the [`Executor`] (the
+//! runner of batches) is interrupted or out of time, and show its progress in the status line.
 
 use crash::Monitor;
 use results::printable;

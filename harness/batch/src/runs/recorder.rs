@@ -17,13 +17,13 @@ use super::record::BatchRecord;
 pub struct BatchRecorder {
     /// The invocation of this process, with its runs so far.
     pub invocation: Invocation,
-    /// The results directory (`--results`), which holds only this record and its reports, and the lock on it.
+    /// The directory given by `--results`, and the lock on it. It gets the record and its JUnit and Markdown reports.
     results_dir: Option<(Location, File)>,
-    /// The command's own output directory, where the record lies beside the command's other files.
+    /// The directory that the command creates for its other files, such as a sweep's runs. It gets the record too.
     output_dir: Option<Location>,
 }
 
-/// A path as the user gave it and in absolute form, which is used once the working directory has changed.
+/// A directory in two forms: as the user gave it, and absolute in case the working directory changes later.
 struct Location {
     as_given: PathBuf,
     absolute: PathBuf,
@@ -43,8 +43,8 @@ impl Location {
 impl BatchRecorder {
     /// Starts the record of the command line `arguments`, with secrets masked.
     pub fn new(arguments: &str) -> BatchRecorder {
-        let call = Invocation::start(secrets::mask(arguments));
-        BatchRecorder { invocation: call, results_dir: None, output_dir: None }
+        let invocation = Invocation::start(secrets::mask(arguments));
+        BatchRecorder { invocation, results_dir: None, output_dir: None }
     }
 
     /// Locks `directory`, which must not hold other results, and saves the record there from now on.
@@ -53,7 +53,7 @@ impl BatchRecorder {
         self.save()
     }
 
-    /// Also saves the record in the command's own output `directory`, replacing that of an invocation being resumed.
+    /// Also saves the record in `directory` from now on. If the command resumes there, the old reports are removed.
     pub fn use_output_dir(&mut self, directory: &Path) -> Result<()> {
         self.output_dir = Some(Location::new(directory)?);
         self.save()?;
@@ -63,7 +63,7 @@ impl BatchRecorder {
         Ok(())
     }
 
-    /// Records which part of an exploration the invocation is.
+    /// Records which shard of a `schism explore` search this process runs.
     pub fn set_exploration(&mut self, part: ExplorationShard) -> Result<()> {
         self.invocation.exploration = Some(part);
         self.save()
@@ -94,12 +94,13 @@ impl BatchRecorder {
     }
 
     fn record_in(&self, directory: &Path) -> BatchRecord {
+        // The directory is recorded unless the invocation is a batch, which runs a selection of suites and seeds.
         let directory = (!self.invocation.is_batch()).then(|| directory.to_owned());
         let calls = vec![Invocation { directory, ..self.invocation.clone() }];
         BatchRecord { calls, ..BatchRecord::default() }
     }
 
-    /// Saves the record, and its reports in the results directory.
+    /// Saves the record in both directories, and the reports only in the results directory.
     pub(super) fn save(&self) -> Result<()> {
         self.save_with_reports(|_| false)
     }

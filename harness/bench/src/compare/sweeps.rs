@@ -1,7 +1,7 @@
 //! Compares two sweeps. A sweep is a grid of *cells*, each with the runs of one configuration under one fault.
 //!
-//! Cells are matched by name. A sweep has hundreds of metrics with few runs each, so only large differences
-//! in a cell are significant. Smaller ones show in the geometric mean over all cells, with one sample per seed.
+//! Cells are matched by name. A cell has few runs, so only large differences in it are significant. Smaller ones show
+//! in the geometric mean over all cells. A *side* is the runs of one sweep; arrays of two hold `[before, after]`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,7 +20,7 @@ pub(super) fn is_sweep(directory: &Path) -> bool {
     directory.join(Sweep::FILE).is_file()
 }
 
-/// Compares the sweeps in two directories. A single cell's metrics and properties are listed only if they differ.
+/// Compares the sweeps in two directories. The metrics and properties of a cell are listed only if they differ.
 pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     let [before, after] =
         roots.map(|root| read_versioned::<Sweep>(&root.join(Sweep::FILE), Sweep::FORMAT));
@@ -36,6 +36,7 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     for (_, [old, new]) in &pairs {
         sides.push([read_cell(roots[0], old)?, read_cell(roots[1], new)?]);
     }
+    // Half of the accepted false positive rate, `ALPHA`, goes to the means. The cells share the other half.
     let [old, new] = [0, 1].map(|sweep| geometric_means(&sides, sweep));
     let mut comparison = Comparison::with_alpha(&old, &new, false, ALPHA / 2.0);
     comparison.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
@@ -55,7 +56,8 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     Ok(comparison)
 }
 
-/// Returns the first gap of each kind: different loads, missing runs, or a property that is unknown in only one sweep.
+/// Returns reasons why the comparison is undecided, at most one of each kind: the sweeps ran different loads, one lacks
+/// runs, or a property is unknown in only one of them.
 fn gaps(
     sweeps: [&Sweep; 2],
     pairs: &[(String, [&Cell; 2])],
@@ -65,12 +67,11 @@ fn gaps(
         let gap = conditions::load_mismatch(&old.conditions(), &new.conditions())?;
         Some(gap.preceded_by(&format!("{name}: ")))
     });
-    let unfinished = sweeps.into_iter().find(|sweep| sweep.missing_runs > 0);
-    let unfinished = unfinished.map(|sweep| {
+    let unfinished = sweeps.into_iter().find(|sweep| sweep.missing_runs > 0).map(|sweep| {
         Reason::TooFewRuns.because(format!("a sweep lacks {} of its runs", sweep.missing_runs))
     });
     let is_unknown = |property: &PropertyVerdict| property.verdict == Verdict::Unknown;
-    let one_sided = pairs.iter().find_map(|(name, [old, new])| {
+    let unknown_in_one = pairs.iter().find_map(|(name, [old, new])| {
         let differs = |property: &&PropertyVerdict| {
             let mut same_name = old.properties.iter().filter(|old| old.name == property.name);
             same_name.any(|old| is_unknown(old) != is_unknown(property))
@@ -79,7 +80,7 @@ fn gaps(
         let detail = format!("{name}: {property} is unknown in only one sweep");
         Some(Reason::Inconclusive.because(detail))
     });
-    [load_mismatch, unfinished, one_sided].into_iter().flatten().collect()
+    [load_mismatch, unfinished, unknown_in_one].into_iter().flatten().collect()
 }
 
 /// Reads the runs of `cell` below the sweep's directory `root`, and keeps only the metrics of the cell's keyspace.
@@ -109,13 +110,11 @@ fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSid
                 logarithms.entry(metric).or_default().push(value.ln());
             }
         }
-        let means = logarithms.into_iter().map(
-            |(ComparedMetric { subject: of, statistic: quantity }, all)| {
-                let metric =
-                    ComparedMetric { subject: format!("all cells: {of}"), statistic: *quantity };
-                (metric, (all.iter().sum::<f64>() / all.len() as f64).exp())
-            },
-        );
+        let means = logarithms.into_iter().map(|(metric, logs)| {
+            let subject = format!("all cells: {}", metric.subject);
+            let mean = (logs.iter().sum::<f64>() / logs.len() as f64).exp();
+            (ComparedMetric { subject, statistic: metric.statistic }, mean)
+        });
         ComparedRun { metrics: means.collect(), ..ComparedRun::default() }
     });
     ComparisonSide { runs: runs.collect() }
@@ -128,22 +127,22 @@ fn property_changes(
     roots: [&Path; 2],
     alpha: f64,
 ) -> Vec<PropertyChange> {
-    let mut both = BTreeMap::<&str, [Option<&PropertyVerdict>; 2]>::new();
+    let mut by_name = BTreeMap::<&str, [Option<&PropertyVerdict>; 2]>::new();
     for (side, cell) in cells.iter().enumerate() {
         for property in &cell.properties {
-            both.entry(&property.name).or_default()[side] = Some(property);
+            by_name.entry(&property.name).or_default()[side] = Some(property);
         }
     }
-    let (runs, alpha) = (cells.map(|cell| cell.runs.len()), alpha / both.len() as f64);
-    let changes = both.into_iter().filter_map(|(checker, verdicts)| {
-        let broken = verdicts.map(|side| side.map_or(0, |verdict| verdict.broken_runs));
+    let (runs, alpha) = (cells.map(|cell| cell.runs.len()), alpha / by_name.len() as f64);
+    let changes = by_name.into_iter().filter_map(|(checker, verdicts)| {
+        let violations = verdicts.map(|side| side.map_or(0, |verdict| verdict.broken_runs));
         let is_guaranteed = verdicts.map(|side| side.is_some_and(PropertyVerdict::is_guaranteed));
-        let side = usize::from(broken[1] > 0);
+        let example_side = usize::from(violations[1] > 0);
         Some(PropertyChange {
-            change: change(broken, runs, is_guaranteed.contains(&true), alpha)?,
+            change: change(violations, runs, is_guaranteed.contains(&true), alpha)?,
             name: format!("{name}: {checker}"),
-            example: roots[side].join(&cells[side].worst_run),
-            violating_runs: broken,
+            example: roots[example_side].join(&cells[example_side].worst_run),
+            violating_runs: violations,
             runs,
         })
     });
@@ -174,7 +173,7 @@ mod tests {
 
     #[test]
     fn a_single_violation_loses_a_verdict_only_where_it_was_guaranteed() {
-        let of = |broken, is_guaranteed| change(broken, [3, 3], is_guaranteed, 0.001);
+        let of = |violations, is_guaranteed| change(violations, [3, 3], is_guaranteed, 0.001);
         assert_eq!(
             [of([0, 1], true), of([1, 0], true)],
             [Difference::Worse, Difference::Better].map(Some)

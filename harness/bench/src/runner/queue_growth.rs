@@ -2,7 +2,7 @@
 //!
 //! If requests arrive faster than a server handles them, even the fastest ones wait longer and longer. So the growth is
 //! the difference between the lowest latencies in the last and in the first tenth of the measured time. Using minimums
-//! keeps a slow tail or a short stall from counting as a queue.
+//! keeps a few slow requests or a short stall from counting as a queue.
 
 use std::time::Duration;
 
@@ -15,14 +15,14 @@ pub(super) struct QueueGrowth {
     first_part_end: Duration,
     last_part_start: Duration,
     /// One entry for each kind of operation, because reads and writes may have separate queues.
-    by_kind: Vec<Waits>,
+    by_kind: Vec<Latencies>,
 }
 
 #[derive(Clone, Copy, Default)]
-struct Waits {
+struct Latencies {
     answered: u64,
-    fastest_first: Option<Duration>,
-    fastest_last: Option<Duration>,
+    min_at_start: Option<Duration>,
+    min_at_end: Option<Duration>,
 }
 
 impl QueueGrowth {
@@ -30,31 +30,32 @@ impl QueueGrowth {
         QueueGrowth {
             first_part_end: duration / PARTS,
             last_part_start: duration / PARTS * (PARTS - 1),
-            by_kind: vec![Waits::default(); Kind::SUPPORTED.len()],
+            by_kind: vec![Latencies::default(); Kind::SUPPORTED.len()],
         }
     }
 
     /// Adds a successful operation that was scheduled at `offset` after the end of the warm-up.
     #[inline]
     pub(super) fn record(&mut self, kind: Kind, offset: Duration, latency: Duration) {
-        let waits = &mut self.by_kind[kind as usize];
-        waits.answered += 1;
-        let fastest = match offset {
-            _ if offset < self.first_part_end => &mut waits.fastest_first,
-            _ if offset >= self.last_part_start => &mut waits.fastest_last,
+        let latencies = &mut self.by_kind[kind as usize];
+        latencies.answered += 1;
+        let min = match offset {
+            _ if offset < self.first_part_end => &mut latencies.min_at_start,
+            _ if offset >= self.last_part_start => &mut latencies.min_at_end,
             _ => return,
         };
-        *fastest = Some(fastest.map_or(latency, |earlier| earlier.min(latency)));
+        *min = Some(min.map_or(latency, |earlier| earlier.min(latency)));
     }
 
     /// Returns the growth extrapolated to the whole measured time, averaged over the kinds by their operation counts.
     pub(super) fn mean(&self) -> Duration {
-        let total: u64 = self.by_kind.iter().map(|waits| waits.answered).sum();
-        let parts = self.by_kind.iter().filter_map(|waits| {
-            let growth =
-                waits.fastest_last?.saturating_sub(waits.fastest_first?) * PARTS / (PARTS - 1);
-            Some(growth.mul_f64(waits.answered as f64 / total as f64))
+        let total: u64 = self.by_kind.iter().map(|latencies| latencies.answered).sum();
+        let weighted = self.by_kind.iter().filter_map(|latencies| {
+            let increase = latencies.min_at_end?.saturating_sub(latencies.min_at_start?);
+            // The two parts begin only `PARTS - 1` parts apart.
+            let growth = increase * PARTS / (PARTS - 1);
+            Some(growth.mul_f64(latencies.answered as f64 / total as f64))
         });
-        parts.sum()
+        weighted.sum()
     }
 }

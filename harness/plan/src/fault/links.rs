@@ -18,7 +18,7 @@ use crate::suite::{
     PathSegment, Suite, ValidationError, ValidationResult, bail_at, require_known_nodes,
 };
 
-/// A set of links, with the delay, loss or other impairment of their packets.
+/// One planned injection of the `impair` fault: a set of links, and the delay, loss or other harm to their packets.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Impaired {
@@ -123,7 +123,7 @@ fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
 
 /// The options with which a network fault selects its links.
 pub struct LinkSelection<'a> {
-    /// The keys `nodes` and `at-once`, and the times.
+    /// The options that all faults have: which nodes to choose from, how many at once, and when.
     pub common: CommonOptions,
     /// The shapes to draw from.
     pub shapes: &'a [Shape],
@@ -136,8 +136,8 @@ pub struct LinkSelection<'a> {
 }
 
 impl LinkSelection<'_> {
-    /// Whether the node with the most affected links can be the placeholder for the leader. In a one-way partition with
-    /// equal sides, that node might be on the wrong side.
+    /// Whether a fault on the leader may include other nodes. A plan uses the node with the most affected links as a
+    /// placeholder for the leader. In a one-way partition with equal sides, that node could be on the wrong side.
     pub fn may_add_nodes_to_leader(&self) -> bool {
         self.direction.is_both() || !self.common.at_once.is_one()
     }

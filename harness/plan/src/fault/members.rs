@@ -18,7 +18,7 @@ pub struct MembershipSnapshot {
     pub weights: Weights,
     /// The spare nodes, each with the weight that it would join with.
     pub spares: Weights,
-    /// Members that are not running, or whose process another fault controls.
+    /// Members that are not running, or whose process another fault has *reserved* in order to kill or pause it.
     pub busy: BTreeSet<String>,
     /// The largest number of replicas that any keyspace has in each data centre.
     pub replicas: usize,
@@ -55,7 +55,7 @@ impl MembershipSnapshot {
         nodes.iter().filter(|node| self.weights.contains_key(*node) && !self.busy.contains(*node))
     }
 
-    /// Returns the first free member among `nodes` whose removal leaves enough members for all replicas.
+    /// Returns the first available member among `nodes` whose removal leaves enough members for all replicas.
     pub fn first_removable<'a>(&'a self, nodes: &'a [String]) -> Option<&'a String> {
         self.available_members(nodes).find(|node| self.has_enough_replicas_with(node, 0))
     }
@@ -68,8 +68,8 @@ impl MembershipSnapshot {
 }
 
 impl PlannedFault {
-    /// Returns this fault with a member in place of each targeted spare, on which it would have no effect. Members that
-    /// an overlapping `planned` fault reserves are avoided, because that fault would restart them too early.
+    /// Returns this fault with a member in place of each spare that it targets, because a fault on a spare has no
+    /// effect. It avoids members that an overlapping fault in `planned` reserves, which would be restarted too early.
     #[must_use]
     pub fn with_spares_replaced(
         &self,
@@ -87,20 +87,21 @@ impl PlannedFault {
         for spare in snapshot.spares.keys() {
             let targeted =
                 if act.changes_members() { act.subjects.clone() } else { act.nodes.clone() };
+            // A network fault needs a swap only if it affects no link between members. Any member can then be used.
             let links = act.links.as_ref();
             let is_member = |node: &str| !snapshot.spares.contains_key(node);
-            let has_no_effect =
+            let misses_member_links =
                 links.is_none_or(|links| !links.pairs().any(|(a, b)| is_member(a) && is_member(b)));
-            let is_free = |node: &&&String| {
+            let is_eligible = |node: &&&String| {
                 links.is_some()
                     || !targeted.contains(node)
                         && !snapshot.busy.contains(**node)
                         && !is_reserved(node)
             };
-            let free: Vec<&&String> = members.iter().filter(is_free).collect();
-            if targeted.contains(spare) && has_no_effect && !free.is_empty() {
+            let eligible: Vec<&&String> = members.iter().filter(is_eligible).collect();
+            if targeted.contains(spare) && misses_member_links && !eligible.is_empty() {
                 // The fault's number selects the member, so that a replay makes the same choice.
-                act = act.with_nodes_swapped(spare, free[self.fault as usize % free.len()]);
+                act = act.with_nodes_swapped(spare, eligible[self.fault as usize % eligible.len()]);
             }
         }
         PlannedFault { act, ..self.clone() }

@@ -17,7 +17,7 @@ use crate::through_yaml::parse_entry;
 pub struct LiveRecording {
     /// The steps in the order in which they arrived.
     pub steps: Vec<ScenarioStep>,
-    /// The time that the `await` steps took.
+    /// The total time spent in `await` steps, which wait for an event such as the election of a leader.
     pub await_time: Duration,
 }
 
@@ -34,16 +34,18 @@ impl LiveRecording {
     /// Returns the saved scenario's duration, with a margin for slower elections and restarts than in the session.
     fn time_limit(&self) -> Duration {
         const MARGIN: Duration = Duration::from_secs(5);
+        const OTHER_STEP_ESTIMATE: Duration = Duration::from_millis(100);
         let times = self.steps.iter().map(|step| match step {
             ScenarioStep::Sleep(time) => *time,
-            _ => Duration::from_millis(100),
+            _ => OTHER_STEP_ESTIMATE,
         });
         let limit = times.sum::<Duration>() + self.await_time * 3 + MARGIN;
         Duration::from_secs(limit.as_secs()).min(DURATION_MAX)
     }
 }
 
-/// Checks the rules that span several steps, such as that only a minority is ever corrupted.
+/// Checks the rules that span several steps, such as that only a minority of nodes is ever corrupted. To do so, it
+/// binds each fault that has such a rule to its nodes, which validates it against a suite with all `steps`.
 pub fn validate_across_steps(
     steps: &[ScenarioStep],
     bindings: &NodeBindings,
@@ -67,8 +69,8 @@ fn with_scenario(suite: &Suite, steps: &[ScenarioStep], lasting: Duration) -> Su
 }
 
 impl Plan {
-    /// Returns the plan of an interactive session, with nodes prepared for faults with these `tags`. Its only fault is
-    /// an empty scenario, at which the schedule pauses. That gets the same seed as in [`LiveRecording::to_suite`].
+    /// Returns the plan of an interactive session, with a cluster that supports faults with these `tags`. Its only
+    /// fault is an empty scenario, which receives the steps and has the same seed as in [`LiveRecording::to_suite`].
     pub fn live(suite: &Suite, seed: u64, tags: Vec<FaultTag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
         plan.faults[0].act.edit::<Scenario>(|act| act.live_tags = Some(tags));

@@ -6,8 +6,7 @@ use super::{Suite, SuiteError, ValidationResult, known_failures, local_reads, va
 use crate::references;
 
 impl Suite {
-    /// Parses and validates `text`. `name` is the file name shown in errors. Variables are replaced by their
-    /// defaults, so the result has none.
+    /// Parses and validates `text`, with each variable replaced by its default. `name` is the file name for errors.
     pub fn parse(name: &str, text: &str) -> Result<Suite, SuiteError> {
         Suite::parse_with(name, text, &VariableValues::new())
     }
@@ -34,25 +33,27 @@ impl Suite {
         name: &str,
         text: &str,
         values: &VariableValues,
-        validate: fn(&Suite) -> ValidationResult,
+        validate_core: fn(&Suite) -> ValidationResult,
     ) -> Result<Suite, SuiteError> {
+        // A suite refers to secrets by environment variable. `register` makes all output mask their values.
         references::register(Some(name), text);
         let resolved = references::resolve(text, yaml::BYTES_MAX);
-        let text = &*variables::expand(name, &resolved, &references::resolve_values(values))?;
-        if text != resolved {
-            references::register(None, text);
+        let expanded = &*variables::expand(name, &resolved, &references::resolve_values(values))?;
+        if expanded != resolved {
+            references::register(None, expanded);
         }
         let mut suite: Suite =
-            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
+            yaml::parse(expanded).map_err(|error| SuiteError::syntax(name, expanded, &error))?;
         suite.variables.clear();
         suite.unset_defaults();
         known_failures::strip_keyspace_prefixes(&mut suite);
-        validate(&suite)
+        validate_core(&suite)
             .and_then(|()| known_failures::validate(&suite))
             .and_then(|()| local_reads::validate(&suite))
             .and_then(|()| suite.validate_election_deadline())
-            .map_err(|error| SuiteError::semantic(name, text, error))?;
+            .map_err(|error| SuiteError::semantic(name, expanded, error))?;
         suite.cluster.unset_defaults_of_target();
+        // Drop the optional faults that need a capability which the target lacks.
         suite.faults =
             suite.faults.iter().filter(|fault| !fault.is_skipped(&suite)).cloned().collect();
         references::exempt_names_from_masking(&suite);

@@ -1,6 +1,6 @@
-//! Sends the final reads to a live cluster, and keeps supervising its nodes meanwhile. The `FinalReadRule` requests
-//! them in rounds: a round sends one workload's reads to each node, over several connections ("lanes").
-//! A "local" read returns a node's own copy of a key; an "ordinary" read is one that clients send.
+//! Sends the final reads (those after all faults and clients have stopped) to a live cluster, and watches for crashed
+//! nodes meanwhile. A *round* sends one workload's reads to each node, over several connections (*lanes*). `rule`
+//! decides the rounds. A *local* read returns a node's own copy of a key; an *ordinary* read is one that clients send.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -46,7 +46,8 @@ pub(super) struct ClusterReader<'a, 'r> {
     slowest_answer: Duration,
     start: Instant,
     stall_timer: StallTimer,
-    announced: Vec<String>,
+    announced_waits: Vec<String>,
+    /// Whether the nodes were partitioned from each other, which some targets need to serve local reads.
     pub(super) has_isolated: bool,
     /// The reads that the latest round left unanswered, by workload index and kind of round.
     pub(super) unanswered: BTreeMap<(usize, RoundKind), Vec<UnansweredRead>>,
@@ -56,19 +57,19 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
     pub(super) fn new(
         supervisor: &'a mut Supervisor<'r>,
         workloads: &'a [CheckedWorkload],
-        facts: &'a FinalReadsBegin,
-        before: &'a History,
+        cluster_state: &'a FinalReadsBegin,
+        earlier_history: &'a History,
         slowest_answer: Duration,
     ) -> Self {
         ClusterReader {
             stall_timer: StallTimer::start(&supervisor.cluster),
             supervisor,
             workloads,
-            cluster_state: facts,
-            earlier_history: before,
+            cluster_state,
+            earlier_history,
             slowest_answer,
             start: Instant::now(),
-            announced: Vec::new(),
+            announced_waits: Vec::new(),
             has_isolated: false,
             unanswered: BTreeMap::new(),
         }
@@ -78,24 +79,25 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         let run = self.supervisor.run;
         let suite = &run.plan.suite;
         let timeout = suite.workloads[request.workload_index].timeout;
-        // If the clients have used up `timeouts.recovery`, wait only briefly for silent nodes: the rule repeats a
-        // failed round anyway, and workloads that are read in turn would each wait for the same nodes.
-        let has_not_recovered = request.round.reads == RoundKind::Ordinary
+        // If at most a tenth of `timeouts.recovery` is left, wait only briefly for nodes that do not answer. The rule
+        // repeats a failed round anyway, and otherwise each workload would wait in turn for the same nodes.
+        let is_out_of_time = request.round.reads == RoundKind::Ordinary
             && !self.has_isolated
             && Duration::from_millis(self.cluster_state.recovery_ms)
                 <= suite.recovery_timeout() / 10;
-        let silence_limit = if has_not_recovered { timeout } else { suite.final_reads_timeout() };
-        // Several clients of each node start at once, and share the CPUs.
-        let default = silence_limit.max(timeout) + run.clients.connect_time() * 8;
-        // A server that has been slow since the faults would otherwise let every first attempt time out.
+        let silence_limit = if is_out_of_time { timeout } else { suite.final_reads_timeout() };
+        // The timeouts grow with the latency seen since the faults, or a slow server would fail every first attempt.
         let slow_timeout = self.slowest_answer * 8;
+        // Clients start at once and share the CPUs, so each may take several times as long as usual to connect.
+        let connect_margin = run.clients.connect_time() * 8;
+        let default_timeout = (silence_limit.max(timeout) + connect_margin).max(slow_timeout * 2);
         FinalReads {
             recorder: run.recorder.clone(),
             connector: run.clients.final_connector(&*run.clients.workloads[request.workload_index]),
             nodes: request.nodes.iter().map(|it| (it.clone(), run.clients.nodes[it])).collect(),
             invocations: request.invocations.clone(),
             timeout: suite.timeouts.connect.unwrap_or(timeout).max(slow_timeout),
-            response_timeout: suite.timeouts.final_reads.unwrap_or(default.max(slow_timeout * 2)),
+            response_timeout: suite.timeouts.final_reads.unwrap_or(default_timeout),
         }
     }
 
@@ -106,8 +108,8 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         Ok(match request.round.reads {
             RoundKind::Drain => workload.followers(self.cluster_state, &self.history()?),
             RoundKind::Ordinary => {
-                let peers = workload.peers(self.cluster_state);
-                request.nodes.iter().filter(|node| !peers.contains(node)).cloned().collect()
+                let read_servers = workload.peers(self.cluster_state);
+                request.nodes.iter().filter(|node| !read_servers.contains(node)).cloned().collect()
             }
             RoundKind::Local if self.has_isolated => Vec::new(),
             _ if workload.needs_all_replicas || is_in_process => Vec::new(),
@@ -115,8 +117,8 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         })
     }
 
-    /// Returns how many connections to open to each node, or 0 for the default. Ordinary reads wait for other nodes, so
-    /// they get up to one connection per client of the workload, unless each connection costs a process.
+    /// Returns how many connections to open to each node, or 0 for the default. Ordinary reads are slow, as the node
+    /// asks other nodes. So they get up to one connection per client, unless each connection needs its own process.
     fn lane_count(&self, request: &RoundRequest) -> u32 {
         let run = self.supervisor.run;
         if request.round.reads != RoundKind::Ordinary || !run.clients.driver.is_direct() {
@@ -131,11 +133,11 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         let lanes = self.lane_count(request);
         let options = |node: &String| {
             let is_down = !self.supervisor.cluster.is_running_or_restarting(node);
-            let abandoned = request.skipped_nodes.get(node).cloned();
+            let skip_reason = request.skipped_nodes.get(node).cloned();
             let options = NodeOptions {
                 is_follower: followers.contains(node),
                 lanes,
-                skip_reason: abandoned.or_else(|| is_down.then(|| NODE_IS_DOWN.to_owned())),
+                skip_reason: skip_reason.or_else(|| is_down.then(|| NODE_IS_DOWN.to_owned())),
                 replica_read_marker: request.replica_read_markers.get(node).copied(),
             };
             (node.clone(), options)
@@ -152,13 +154,13 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         let mut reads = self.final_reads(request);
         let workload = &*self.workloads[request.workload_index].inner;
         let run = self.supervisor.run;
-        let before = self.earlier_history;
+        let earlier = self.earlier_history;
         let members = self.cluster_state.members.len();
         Ok(async move {
             let kind = request.round.reads;
             if kind != RoundKind::Comparison {
                 let pass =
-                    drain::follow_up_generator(workload, before.ledger().entries().len(), members);
+                    drain::follow_up_generator(workload, earlier.ledger().entries().len(), members);
                 let follow_up =
                     |last: &_, result: &_| pass(last, result).filter(|_| kind == RoundKind::Drain);
                 return reads.run_with(&follow_up, &options).await;
@@ -167,7 +169,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
             reads.timeout = reads.timeout.max(run.clients.timeout);
             let mut replies = comparison::collect_replies(&reads).await?;
             replies.extend(request.skipped_nodes.keys().map(|it| (it.clone(), Vec::new())));
-            let comparison = comparison::compare(workload, before, &reads.invocations, &replies);
+            let comparison = comparison::compare(workload, earlier, &reads.invocations, &replies);
             run.recorder.record_note(&comparison)?;
             Ok(Vec::new())
         })
@@ -186,8 +188,8 @@ impl FinalReader for ClusterReader<'_, '_> {
     }
 
     fn now(&mut self) -> CurrentTime {
-        let lost = self.stall_timer.total(&self.supervisor.cluster);
-        CurrentTime { time: self.supervisor.run.recorder.clock().now(), stall_time: lost }
+        let stall_time = self.stall_timer.total(&self.supervisor.cluster);
+        CurrentTime { time: self.supervisor.run.recorder.clock().now(), stall_time }
     }
 
     fn record(&mut self, mut note: Event) -> Result<()> {
@@ -200,11 +202,11 @@ impl FinalReader for ClusterReader<'_, '_> {
         let until = instant(until);
         if let Some((awaited, latest)) = cause
             && until > self.start + SILENT_WAIT_MAX
-            && !self.announced.contains(&awaited)
+            && !self.announced_waits.contains(&awaited)
         {
             let left = instant(latest).saturating_duration_since(Instant::now());
             run.progress.print_note(&format!("waiting up to {left:.0?} for {awaited}"));
-            self.announced.push(awaited);
+            self.announced_waits.push(awaited);
         }
         while Instant::now() < until {
             sleep_until(until.min(Instant::now() + POLL_INTERVAL)).await;
@@ -225,10 +227,8 @@ impl FinalReader for ClusterReader<'_, '_> {
     }
 
     async fn repair(&mut self) -> Result<()> {
-        self.supervisor
-            .run
-            .progress
-            .print_note("repairing again, because copies differ (`repair`)");
+        let run = self.supervisor.run;
+        run.progress.print_note("repairing again, because copies differ (`repair`)");
         ensure!(repair_members(self.supervisor).await?, RepairFailed);
         Ok(())
     }
@@ -241,12 +241,10 @@ impl FinalReader for ClusterReader<'_, '_> {
     async fn read(&mut self, requests: &[RoundRequest]) -> Result<()> {
         let rounds = requests.iter().map(|it| self.send_round(it)).collect::<Result<_>>()?;
         let unanswered = self.supervisor.cluster.supervise_during(try_join_all(rounds)).await??;
-        for (RoundRequest { workload_index: load, round, .. }, reads) in
-            requests.iter().zip(unanswered)
-        {
+        for (RoundRequest { workload_index, round, .. }, reads) in requests.iter().zip(unanswered) {
             // For other kinds of rounds, the rule or the checkers report the unanswered reads that matter.
             if matches!(round.reads, RoundKind::Local | RoundKind::Transactions) {
-                self.unanswered.insert((*load, round.reads), reads);
+                self.unanswered.insert((*workload_index, round.reads), reads);
             }
         }
         self.supervise().await

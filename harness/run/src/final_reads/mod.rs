@@ -1,8 +1,7 @@
 //! The final reads: once faults and clients have stopped, every key is read from every node, in repeated rounds, to
-//! show whether the replicas have converged and kept all acknowledged writes. `rule` decides what to read and when to
-//! stop, from the plan and the history alone. `shell` executes its decisions through a reader: of a live cluster here,
-//! of a server restarted on a simulated crash (crate `search`), or of a simulation. A "local" or "replica" read returns
-//! one node's own copy of a key, without coordination with other nodes.
+//! show whether the replicas have converged and kept all acknowledged writes. The module `rule` decides what to read
+//! and when to stop. The module `shell` carries that out through a `FinalReader`; this file uses the one for a live
+//! cluster. A *local* read (`ReadReplica` in the history) returns one node's own copy of a key, without asking others.
 
 mod cluster_reader;
 mod comparison;
@@ -36,22 +35,23 @@ use crate::timeline::warm_up::record_early_faults;
 /// Linux's longest retransmission timeout.
 const TCP_BACKOFF_MAX: Duration = Duration::from_mins(2);
 
-/// Reads every key that was used from every node, and returns whether the replicas have converged.
-/// `None`: a node had to be restarted, so the cluster must first converge again.
+/// Reads every used key from every node, and returns whether the replicas have converged. Returns `None` if a node had
+/// to be restarted: the caller must then wait for convergence again. `timer` tracks the time left for recovery.
 pub(crate) async fn read_final_state(
     supervisor: &mut Supervisor<'_>,
     timer: &mut RecoveryTimer,
-    target: TargetState,
+    target_state: TargetState,
 ) -> Result<Option<bool>> {
     let run = supervisor.run;
     run.begin_phase(Phase::FINAL_READS)?;
-    let before = run.recorder.read_history()?;
-    let rule = FinalReadRule::new(run.plan, &before);
-    let facts = describe_cluster_state(supervisor, timer, target);
+    let earlier = run.recorder.read_history()?;
+    let rule = FinalReadRule::new(run.plan, &earlier);
+    let state = describe_cluster_state(supervisor, timer, target_state);
     let mut reader =
-        ClusterReader::new(supervisor, &rule.workloads, &facts, &before, timer.slowest_answer);
-    let result = shell::execute(&rule, &facts, &mut reader).await;
+        ClusterReader::new(supervisor, &rule.workloads, &state, &earlier, timer.slowest_answer);
+    let result = shell::execute(&rule, &state, &mut reader).await;
     if reader.has_isolated {
+        // The nodes were partitioned for local reads. Reconnect them, and give them the full recovery time again.
         reader.isolate(false)?;
         timer.restart();
     }
@@ -67,39 +67,40 @@ pub(crate) async fn read_final_state(
         workload.gaps(&history).into_iter().try_for_each(|gap| run.recorder.record_gap(gap))?;
     }
     advise_on_local_reads(run, &history);
-    record_failed_reads(run, &history, before.ledger().entries().len())?;
+    record_failed_reads(run, &history, earlier.ledger().entries().len())?;
     Ok(Some(summary.is_quiescent))
 }
 
-/// Collects what the rule needs to know about the cluster. "Peers" served reads concurrently before the faults.
+/// Collects what the rule needs to know. A keyspace's `peers` are the nodes that shared its reads before the faults.
 fn describe_cluster_state(
     supervisor: &Supervisor<'_>,
     timer: &RecoveryTimer,
-    target: TargetState,
+    target_state: TargetState,
 ) -> FinalReadsBegin {
     let run = supervisor.run;
-    let mut facts = FinalReadsBegin::default();
-    facts.target = target;
-    facts.recovery_ms = timer.time_left(&run.plan.suite).as_millis() as u64;
-    facts.backoff_ms = tcp_backoff(run).as_millis() as u64;
-    facts.members = supervisor.members().into_iter().map(|(name, _)| name).collect();
+    let mut state = FinalReadsBegin::default();
+    state.target = target_state;
+    state.recovery_ms = timer.time_left(&run.plan.suite).as_millis() as u64;
+    state.backoff_ms = tcp_backoff(run).as_millis() as u64;
+    state.members = supervisor.members().into_iter().map(|(name, _)| name).collect();
     for workload in &run.clients.workloads {
         let stats = run.availability.stats_of(&**workload);
         let peers = stats.peers(&OperationKind::Read);
-        let peers = facts.members.iter().filter(|node| peers.contains(node.as_str())).cloned();
-        facts.peers.insert(workload.describe().keyspace.to_owned(), peers.collect());
+        let peers = state.members.iter().filter(|node| peers.contains(node.as_str())).cloned();
+        state.peers.insert(workload.describe().keyspace.to_owned(), peers.collect());
     }
-    facts
+    state
 }
 
-/// Returns how long a server may need to notice that partitioned clients are gone. It withholds their unacknowledged
-/// messages until TCP retransmits, and that backoff can be as long as the partition was.
+/// Returns how long a server may need to notice that partitioned clients are gone, and to redeliver the messages that
+/// they held. It notices when TCP retransmits, and the backoff before that can be as long as the partition was.
 fn tcp_backoff(run: RunContext<'_>) -> Duration {
     let partitions =
         run.plan.faults.iter().filter(|fault| fault.act.has_tag(FaultTag::BlocksClients));
     let is_unplanned = run.session.is_some_and(|it| it.has_injected(FaultTag::BlocksClients));
-    let blocked = if is_unplanned { Duration::MAX } else { partitions.map(|it| it.lasting).sum() };
-    TCP_BACKOFF_MAX.min(blocked)
+    // The plan does not know how long a partition lasted if the user injected it in a `schism up` session.
+    let planned: Duration = partitions.map(|it| it.lasting).sum();
+    if is_unplanned { TCP_BACKOFF_MAX } else { TCP_BACKOFF_MAX.min(planned) }
 }
 
 fn record_unanswered(run: RunContext<'_>, reads: &[UnansweredRead]) -> Result<()> {
@@ -136,7 +137,7 @@ fn record_failed_reads(run: RunContext<'_>, history: &History, start: usize) -> 
     if run.clients.workloads.iter().all(|workload| needs_all_replicas(&**workload)) {
         return Ok(());
     }
-    // A node that is no replica of a key refuses its replica read.
+    // A node that is not a replica of a key refuses the local read, so a key is listed only if no node answered.
     let mut unread = unanswered_reads(history);
     unread.retain(|read| read.f == Function::ReadReplica);
     if let Some(error) = unread.iter().find_map(|read| read.error.as_ref()) {

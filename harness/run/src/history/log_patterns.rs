@@ -1,4 +1,4 @@
-//! Searches the nodes' logs for the target's `fail-on-log` patterns. A match is a failed assertion.
+//! Searches the nodes' logs for the target's `fail-on-log` patterns, such as a panic message. A match fails the run.
 
 use std::collections::BTreeMap;
 
@@ -13,15 +13,15 @@ use results::RunDirectory;
 
 const LINES_PER_PATTERN_MAX: usize = 50;
 
-/// Records an `Assertions` note in the history for each node that has patterns, and returns the matching lines in log
-/// order. Each distinct line is a separate failure, so that a known failure cannot hide a new one.
+/// Records an `Assertions` event for each node that has patterns, and returns the matching lines in log order. Each
+/// distinct line is a separate failure, so that one which the suite lists as known cannot hide a new one.
 pub fn search_logs(
     cluster: &Cluster,
     directory: &RunDirectory,
     record: &mut dyn FnMut(Event) -> Result<()>,
 ) -> Result<Vec<String>> {
     let mut lines = BTreeMap::new();
-    let mut templates = BTreeMap::new();
+    let mut shapes = BTreeMap::new();
     let searched = cluster.nodes().iter().filter(|(_, state)| !state.launch.fail_on_log.is_empty());
     for (node, state) in searched {
         let patterns = compile_fatal_patterns(&state.launch.fail_on_log)?;
@@ -38,23 +38,23 @@ pub fn search_logs(
         for (pattern, matches) in state.launch.fail_on_log.iter().zip(search.matches) {
             note.passed += u64::from(matches.count == 0);
             lines.extend(matches.examples.iter().map(|it| ((node, it.number), it.quote.clone())));
-            note.failed.extend(failures(pattern, matches, templates.entry(pattern).or_default()));
+            note.failed.extend(failures(pattern, matches, shapes.entry(pattern).or_default()));
         }
         record(note.to_event(0))?;
     }
     Ok(lines.into_values().collect())
 }
 
-/// Returns the name and description of each failure. The checker merges failures with equal names, so each name is
-/// numbered by its line's index in `templates`: the distinct matches on all nodes, without their variable parts.
+/// Returns a name and a description for each match. The checker merges failures with equal names, so different messages
+/// get different numbers. `shapes` numbers the messages of all nodes, ignoring variable parts such as times.
 fn failures(
     pattern: &str,
     matches: Matches,
-    templates: &mut IndexSet<String>,
+    shapes: &mut IndexSet<String>,
 ) -> Vec<(String, String)> {
     let mut failures = Vec::new();
     for Example { number, quote, shape } in matches.examples {
-        let name = match templates.insert_full(shape) {
+        let name = match shapes.insert_full(shape) {
             (0, _) => pattern.to_owned(),
             (index, _) => format!("{pattern} ({})", index + 1),
         };

@@ -15,8 +15,8 @@ impl Recorder {
         Ok(self.record(&mut note.to_event(0))?)
     }
 
-    /// Records a *gap*: something that the run could not establish. An unexplained symptom, or a check that the suite
-    /// asked for and did not get, makes the verdict Unknown unless the suite waives it.
+    /// Records a *gap*: something that the run could not establish, such as whether a fault took effect. A gap with a
+    /// `Reason` makes the verdict Unknown, unless the suite explicitly accepts (waives) it.
     pub(crate) fn record_gap(&self, gap: impl Into<Gap>) -> Result<()> {
         Ok(self.record(&mut gap_event(gap))?)
     }
@@ -26,14 +26,14 @@ impl Recorder {
         self.record_gap(Gap::scope(subject))
     }
 
-    /// Returns the history so far. *Requires* that no worker runs.
+    /// Returns the history so far. No client may be running, or the file could end in a partly written line.
     pub fn read_history(&self) -> Result<History> {
         self.flush()?;
         read_history(self.path())
     }
 }
 
-/// Returns the history event for `gap`, for code that has no recorder.
+/// Returns the event for `gap`: a `Limits` note, which lists what was not checked. The recorder sets its time later.
 pub(crate) fn gap_event(gap: impl Into<Gap>) -> Event {
     Limits::from(gap.into()).to_event(0)
 }

@@ -1,15 +1,13 @@
 //! Records the history of a run: one line of JSON for each event, in real-time order.
 //!
-//! The clock is read under the file's lock, so times never decrease within the file, and the lines are in the order in
-//! which the events were recorded. The checkers rely on two rules that callers must follow: an invocation is recorded
-//! *before* its first byte is sent, and a completion *before* its worker continues. So if the file shows that an
-//! operation ended before another began, it really did. If the file shows an overlap, there may have been none.
+//! The clock is read under the file's lock, so times never decrease within the file. The checkers rely on two rules for
+//! callers: record an invocation *before* sending its first byte, and a completion *before* the client continues. So if
+//! the file shows that an operation ended before another began, it really did. An overlap in the file may not be real.
 //!
-//! Lines are buffered. The buffer is written when it is full or old, after each event of the nemesis, and at the end.
-//! An I/O error is a harness failure, not a verdict on the store: it stops the run, and later calls return it again.
+//! Lines are buffered. The buffer is written when it is full or 250 ms old, after each fault event, and at the end. An
+//! I/O error is a harness failure, not a verdict on the server: it stops the run, and later calls return it again.
 //!
-//! *Limitation*: nothing is synced before [`Recorder::finish`]. If the machine loses power during a
-//! run, its history is lost.
+//! *Limitation*: nothing is synced before [`Recorder::finish`], so a power loss of this machine loses the history.
 
 use std::fs::File;
 use std::io::Write;
@@ -23,8 +21,9 @@ use checker::{Event, Kind, Process};
 use crate::history::clock::RunClock;
 use crate::lock;
 
-/// Size at which the buffer is written to the file.
 const BUFFER_BYTES: usize = 64 * 1024;
+/// The age at which the buffer is written, which bounds the events that are lost if the run is killed.
+const BUFFER_AGE_NANOS: u64 = 250_000_000;
 
 /// Appends events to a history file. Clones append to the same file.
 #[derive(Clone)]
@@ -47,16 +46,13 @@ struct Shared {
     counters: EventCounts<AtomicU64>,
 }
 
-/// The age at which the buffer is written, which bounds the events that are lost if the run is killed.
-const BUFFER_AGE_NANOS: u64 = 250_000_000;
-
 /// The state under the lock, which decides the order of lines.
 struct HistoryWriter {
     file: File,
     /// Complete lines that are not yet written.
     buffer: Vec<u8>,
     oldest_event_time: Option<u64>,
-    /// The highest client process recorded so far, plus one.
+    /// The next unused process number. As in Jepsen, a *process* is a logical client with one operation at a time.
     next_process: u32,
     /// Why no more events can be recorded.
     closed: Option<CloseReason>,

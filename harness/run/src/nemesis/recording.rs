@@ -1,5 +1,5 @@
-//! Records the four history events of a fault: begin requested, active, end requested, and ended (with the evidence).
-//! Each holds a [`Fault`] record. A planned fault's *act* says what it does, and to which nodes.
+//! Records the four history events of a fault: begin requested, active, end requested, and ended. The last one holds
+//! the *evidence*, measurements that show whether it took effect. A fault's *act* says what it does to which nodes.
 
 use anyhow::Result;
 use checker::notes::{Fault, FaultBegin, FaultEnd, RunNote as _};
@@ -12,8 +12,9 @@ use crate::nemesis::fault::Evidence;
 impl FaultScheduler {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
     pub(super) fn record_begin(&self, kind: Kind, mut fault: Fault) -> Result<()> {
-        let notes = self.step_evidence.get(&fault.number);
-        if let Some(label) = notes.and_then(|notes| notes.get(FaultWindow::LABEL)) {
+        // A fault that a scenario (a scripted sequence of faults) has started carries the label of its step.
+        let step_evidence = self.step_evidence.get(&fault.number);
+        if let Some(label) = step_evidence.and_then(|it| it.get(FaultWindow::LABEL)) {
             fault.evidence.get_or_insert_default().insert(FaultWindow::LABEL.into(), label.clone());
         }
         Ok(self.recorder.record(&mut Event { kind, ..FaultBegin(fault).to_event(0) })?)
@@ -44,7 +45,7 @@ impl FaultScheduler {
     }
 }
 
-/// Describes a node that did not recover in time. `backlog` is how many replicas it still had to catch up with.
+/// Explains why a restarted node has not recovered. `backlog` counts the replicas that it must still sync with.
 pub(super) fn describe_unrecovered(backlog: Option<&Result<u64, String>>) -> String {
     match backlog {
         Some(Ok(0)) => {
@@ -73,13 +74,13 @@ pub(super) fn fault_record(fault: &PlannedFault) -> Fault {
     }
 }
 
-/// Describes a fault before its injection. If it targets the leader, its planned nodes are omitted as placeholders.
+/// Describes a fault before its injection. A fault on the leader omits its nodes, which are not known until then.
 pub(super) fn request_record(fault: &PlannedFault) -> Fault {
-    let mut note = fault_record(fault);
+    let mut record = fault_record(fault);
     if fault.leader.is_some() {
-        note.sides = None;
-        note.nodes.clear();
-        note.description = Some("of nodes that depend on the leader".to_owned());
+        record.sides = None;
+        record.nodes.clear();
+        record.description = Some("of nodes that depend on the leader".to_owned());
     }
-    note
+    record
 }

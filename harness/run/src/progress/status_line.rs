@@ -1,7 +1,7 @@
 //! The progress display of this process: one status line on standard error.
 //!
 //! On a terminal the line is redrawn below all other output. In a log it is printed after a period of silence, because
-//! CI systems kill jobs that print nothing. It uses no thread, because a process with threads cannot enter namespaces.
+//! CI systems kill silent jobs. Callers redraw it, because a process with a second thread cannot enter namespaces.
 
 use std::io::Write as _;
 use std::sync::{LazyLock, Mutex, MutexGuard};
@@ -25,9 +25,11 @@ fn display() -> MutexGuard<'static, Display> {
     lock(&DISPLAY)
 }
 
-/// Shows `status`, at most once per `log_interval` if stderr is no terminal. *Requires* that `status` prints nothing.
+/// Shows the text that `status` returns. If stderr is not a terminal, it does so only after `log_interval` of silence.
+/// `status` must not print, because it runs under the display's lock.
 pub fn update(log_interval: Duration, status: impl FnOnce() -> String) {
     let Display { bar, last_output } = &mut *display();
+    // Inside a QEMU guest (`--record`), the prefix tells the host to show this line as its own status line.
     if let Some(prefix) = vm::guest::status_prefix(log_interval) {
         return write_line(&(prefix + &status()));
     }

@@ -1,4 +1,5 @@
-//! Extends the warm-up until each workload has had an update acknowledged, so that the faults have data to lose.
+//! Extends the warm-up (the phase before the faults) until each workload has had an update acknowledged, so that the
+//! faults have data to lose. A *test command* is a user's program that runs as one operation, and fails on a violation.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -17,7 +18,6 @@ use crate::history::recorder::{Observer, Recorder};
 use crate::lock;
 use crate::supervisor::RunContext;
 
-/// Watches a run's events for the operations that must precede the faults.
 pub(crate) struct WarmUp {
     pending: Arc<Mutex<Vec<PendingWorkload>>>,
     timeout: Duration,
@@ -39,6 +39,7 @@ impl WarmUp {
         let configs =
             if plan.faults_await_first_writes() { &plan.suite.workloads[..] } else { &[] };
         for (index, config) in configs.iter().enumerate() {
+            // Sample the workload's generator to learn which kinds of operations it produces.
             let kinds =
                 OperationSampler::new(plan, index, None).sample_kinds_until(&OperationKind::Update);
             pending.push(PendingWorkload {
@@ -55,10 +56,10 @@ impl WarmUp {
         WarmUp { pending, timeout: plan.suite.timeouts.warm_up() }
     }
 
-    /// Describes what the faults still wait for, when the warm-up has been extended by `extension`.
+    /// Describes what the faults still wait for after `extension` of extra warm-up, or `None` if they may begin.
     pub(crate) fn awaited(&self, extension: Duration) -> Option<String> {
         let pending = lock(&self.pending);
-        // Even after `timeouts.warm-up`, wait for a workload's first operation to end: a test command may take long.
+        // Even after the timeout, wait for a workload's first operation to end, because a test command may take long.
         let is_starting = |it: &PendingWorkload| !it.has_completions && !it.in_flight.is_empty();
         let first = pending.iter().find(|it| extension < self.timeout || is_starting(it))?;
         Some(format!("a successful {} of {}", first.missing[0], first.keyspace))

@@ -1,4 +1,4 @@
-//! Reads the files of earlier releases as today's types. No other code of this crate knows their formats.
+//! Converts files that earlier releases of schism saved to the current types. Only this module knows the old formats.
 
 pub mod crash_state;
 pub(crate) mod exploration;

@@ -1,5 +1,5 @@
-//! `schism shrink`: minimizes a failing test case. It removes operations and faults from the plan of an invalid run for
-//! as long as the same anomaly still appears, and saves the smallest such plan.
+//! `schism shrink`: minimizes a failing test case. It tries *candidates*, copies of the failing plan with fewer
+//! operations or faults, and saves the smallest one that still shows the same anomaly.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -72,10 +72,11 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     if arguments.out.is_some() {
         let guard = OutputGuard::new([&arguments.directory, &recorded.plan_file()]);
         let is_shrunk = || search::shrink::is_shrunk_plan(&out);
-        let allowed =
-            guard.check_overwrite("--out", &out, "an earlier result of shrink", is_shrunk);
-        allowed.map_err(Failure::usage)?;
+        guard
+            .check_overwrite("--out", &out, "an earlier result of shrink", is_shrunk)
+            .map_err(Failure::usage)?;
     }
+    // The plan in a bundle (an archive of a run) names its files relative to the bundle's directory.
     let _dir_guard = recorded.enter_working_dir()?;
     let plan = recorded.plan()?;
     let default_limit = Duration::from_mins(2) + plan.workload_duration() * 10;
@@ -89,20 +90,16 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
     let anomaly = TargetAnomaly { checker: arguments.checker.as_deref(), signature: None };
-    let smallest = shrinker.run(plan, &directory, anomaly, &print_error);
-    let SmallestPlan { plan, signature: kind, rate } = smallest.map_err(|error| {
+    let result = shrinker.run(plan, &directory, anomaly, &print_error);
+    let SmallestPlan { plan, signature, rate } = result.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
     let (size, faults) = (describe_operations(&plan), describe_faults(&plan));
-    print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", start.elapsed()))?;
+    print_text(&format!("{signature}: {size}, {faults}, in {:.0?}", start.elapsed()))?;
     print_text(&format!("Fails   in {rate}"))?;
     print_text(&format!("Plan    {}", out.display()))?;
-    let repeat = format!(
-        "{} replay {}{}",
-        program_name(),
-        shell_word(&out),
-        arguments.network_mode.as_argument()
-    );
+    let network_flag = arguments.network_mode.as_argument();
+    let repeat = format!("{} replay {}{}", program_name(), shell_word(&out), network_flag);
     print_text(&format!("Repeat  {repeat}"))?;
     if let Some(bundle) = recorded.working_directory() {
         print_text(&format!("        in {}", bundle.display()))?;
@@ -112,11 +109,8 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         batch::write_yaml(&plan, &copy).map_err(Failure::harness)?;
     }
     // The reported test case is the shrinking itself, so it is valid although the plan fails.
-    let case = reporter.new_case(
-        &plan.suite.suite,
-        &format!("reproduces {kind}"),
-        Verdict::of(false, &[]),
-    );
+    let (case_name, valid) = (format!("reproduces {signature}"), Verdict::of(false, &[]));
+    let case = reporter.new_case(&plan.suite.suite, &case_name, valid);
     reporter.add(Run { details: format!("{size}, {faults}; fails in {rate}"), repeat, ..case });
     Ok(0)
 }

@@ -1,4 +1,4 @@
-//! The hidden commands, which schism and its CI action start.
+//! The commands that `--help` hides, because only schism itself and its CI action run them.
 
 pub(crate) mod agent;
 pub(crate) mod contain;

@@ -13,9 +13,10 @@ use anyhow::{Context, Result, ensure};
 use nix::libc::{O_DIRECTORY, O_NOFOLLOW};
 use nix::unistd::geteuid;
 
-/// Overrides the directory. It is set for commands that run in a cluster, because they may change `TMPDIR`.
+/// Overrides the directory. schism sets it for commands run by `up` and `exec`, which may have another `TMPDIR`.
 pub(super) const SOCKET_DIR_ENV_VAR: &str = "SCHISM_SOCKETS";
 const NAME_BYTES_MAX: usize = 64;
+const NUMBER_SUFFIX_BYTES: usize = 8;
 
 pub(super) struct SocketDirectory {
     pub(super) path: PathBuf,
@@ -41,11 +42,11 @@ impl SocketDirectory {
         })
     }
 
-    /// Creates the socket `name`, or else the first free one of `default`, `default-2` and so on. Returns its name.
+    /// Creates the socket `name`, and returns its name too. Without a name, it tries `default`, `default-2` and so on.
     pub(super) fn bind(&self, name: Option<&str>, default: &str) -> Result<(String, UnixListener)> {
         let _lock = self.lock()?;
         let taken = self.remove_stale()?;
-        let stem: String = default.chars().take(NAME_BYTES_MAX - 8).collect();
+        let stem: String = default.chars().take(NAME_BYTES_MAX - NUMBER_SUFFIX_BYTES).collect();
         let numbered = (2..taken.len() + 2).map(|number| format!("{stem}-{number}"));
         let free = std::iter::once(stem.clone()).chain(numbered).find(|name| !taken.contains(name));
         let name =

@@ -27,56 +27,55 @@ pub(crate) struct TargetsArguments {
     support: bool,
 }
 
-/// Prints each built-in target with its program, or with the command that installs it, and its suites.
-/// With a name, prints the definition of that target instead.
+/// Lists each built-in target with the path of its program (or how to install it) and the built-in suites that test it.
+/// Given a name, it prints that definition or client file instead. Given `--support`, it prints the support table.
 pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     if arguments.support {
         print_text(support_table().trim_end())?;
-        print_text(SUPPORT_NOTE)?;
-        return Ok(0);
+        return print_text(SUPPORT_NOTE).map(|()| 0);
     }
-    let in_yaml = registry::ready_made_targets();
-    let definitions = in_yaml.iter().map(|target| (target.name, target.text));
+    let yaml_targets = registry::ready_made_targets();
+    let definitions = yaml_targets.iter().map(|target| (target.name, target.text));
     let mut files = definitions.chain(clients::PYTHON_FILES.iter().copied());
     if let Some((_, text)) = files.find(|(name, _)| arguments.name.as_deref() == Some(name)) {
-        print_text(text.trim_end())?;
-        return Ok(0);
+        return print_text(text.trim_end()).map(|()| 0);
     }
-    let mut in_rust = registry::target_names();
-    in_rust.retain(|name| in_yaml.iter().all(|target| target.name != name));
+    let mut rust_targets = registry::target_names();
+    rust_targets.retain(|name| yaml_targets.iter().all(|target| target.name != name));
     if let Some(name) = &arguments.name {
-        let reason = if in_rust.contains(name) { "is written in Rust" } else { "is not a target" };
-        let known = in_yaml.iter().map(|target| target.name).join(", ");
+        let reason =
+            if rust_targets.contains(name) { "is written in Rust" } else { "is not a target" };
+        let known = yaml_targets.iter().map(|target| target.name).join(", ");
         bail_usage!("`{name}` {reason}; there are YAML definitions of {known}");
     }
-    for name in in_rust {
+    for name in rust_targets {
         print_text(&format!("{name:<14} defined in this program"))?;
     }
-    let suites = TARGET_SUITES.iter().filter_map(|suite| {
+    let suite_targets = TARGET_SUITES.iter().filter_map(|suite| {
         Some((suite.name, Suite::parse(suite.name, suite.text).ok()?.cluster.target_name()))
     });
-    let suites = suites.collect_vec();
-    for target in in_yaml {
+    let suite_targets = suite_targets.collect_vec();
+    for target in yaml_targets {
         let program = target.description().program.unwrap_or_default();
-        let state = match find_program(program.as_ref()) {
+        let installation = match find_program(program.as_ref()) {
             Some(path) => path.display().to_string(),
             None => format!("not installed; {}", target.install_hint),
         };
-        print_text(&format!("{:<14} {state}", target.name))?;
+        print_text(&format!("{:<14} {installation}", target.name))?;
         if let Some(package) = clients::missing_python_package(target) {
             print_text(&format!("{:<14} its client needs: pip install {package}", ""))?;
         }
-        for (suite, _) in suites.iter().filter(|(_, name)| name == target.name) {
+        for (suite, _) in suite_targets.iter().filter(|(_, name)| name == target.name) {
             print_text(&format!("{:<14} schism run {suite}", ""))?;
         }
     }
-    print_text(HINT)?;
-    Ok(0)
+    print_text(HINT).map(|()| 0)
 }
 
 /// Returns the Markdown table of `--support`: a column for each target, and a row for each workload and fault.
 fn support_table() -> String {
     let mut names = registry::target_names();
+    // The last column stands for a target that a user writes, so this is a minimal definition with dummy commands.
     let custom_target = serde_yaml::from_str(
         "{ start: [server], client: { command: [client] }, membership: { list: [ls], remove: [rm] } }",
     );

@@ -4,9 +4,9 @@
 //! with a larger `n` or another share of the ring, a node is a replica of keys it has never seen. A
 //! correct store notices this and fetches these keys before it answers reads of them.
 //!
-//! Nodes join and leave by their weight: a node of weight 0 holds no keys. Changes add up, and the last configuration
-//! stays active after the faults phase. No change begins before the nodes have caught up with the previous one, because
-//! no store could keep keys whose old replicas are gone before the new ones have a copy.
+//! A node of weight 0 holds no keys, so weights also add and remove nodes. Each change builds on the previous one, and
+//! none is undone. A change begins only after the nodes have *caught up*: fetched the keys that the previous change
+//! gave them. Otherwise a key could lose its old replicas before the new ones have a copy, even in a correct store.
 
 mod adoption;
 
@@ -61,9 +61,9 @@ pub struct Reconfigure {
     members: Vec<String>,
     /// The nodes that this fault stopped, and must start again.
     stopped: Vec<String>,
-    /// The new configuration, until the nodes are started. `None` if the change was impossible.
+    /// The configuration to start the nodes with. `None` once they are started, or if the change was impossible.
     next: Option<Configuration>,
-    /// Which nodes have shown the new configuration since they were started.
+    /// Tracks which restarted nodes have reported the replica sets of the new configuration.
     adoption: Option<AdoptionWatch>,
 }
 
@@ -109,7 +109,6 @@ impl Fault for Reconfigure {
         }
         let weights_path = [path, &["weights".into()]].concat();
         validate_weights(suite, weights, &weights_path)?;
-
         let has_member_changes =
             suite.cluster.scale.is_some() || suite.faults.iter().any(FaultSpec::changes_members);
         if !weights.is_empty() && has_member_changes {
@@ -124,13 +123,14 @@ impl Fault for Reconfigure {
         Ok(())
     }
 
-    /// Plans no change if another fault holds a node, or if it would invalidate a change that is already planned.
+    /// Plans no change if another fault kills or pauses a node meanwhile, or if a planned change would become invalid.
     fn draw(spec: &ReconfigureSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let all_nodes = CommonOptions { at_once: AtOnce::All, ..spec.common() };
         if all_nodes.choose_nodes(cx, rng).is_empty() {
             return Vec::new();
         }
         let timed = cx.for_whole_period(spec.change(cx.suite));
+        // Add the change to a trial plan, to see whether all configurations stay valid. Its numbers do not matter.
         let planned_change = PlannedFault {
             fault: 0,
             spec: 0,

@@ -1,14 +1,14 @@
-//! Decides which final reads to send and when to stop, as a pure function from plan and history to the next action.
-//! Checkers state obligations: data that reads must return by a deadline, at which it is "due". A round sends one
-//! workload's reads to each node, and a stage repeats rounds of one kind until they pass or the deadline does:
+//! Decides which *final reads* (the reads after all faults and clients have stopped) to send, and when to stop. The
+//! decision is a pure function of the plan and the history. Checkers say which data the reads must return, and by what
+//! deadline. A *round* sends one workload's reads to each node. A *stage* repeats rounds of one kind until they return
+//! that data or the deadline passes. The stages are, in order:
 //!
-//! ```text
-//! local reads -> comparison -> (converged?) -> ordinary reads -> transactions -> drain
-//! ```
+//! 1. *Local* reads return a node's own copy. Some targets serve them only in *isolation* (partitioned from all nodes).
+//! 2. The *comparison* checks that the nodes give equal replies. After it, the rule records whether they converged.
+//! 3. *Ordinary* reads are those that clients send. They come later because they may trigger read repair.
+//! 4. Final *transactions* read the data of transactional workloads, and the *drain* empties queues and logs.
 //!
-//! Local reads return a node's own copy. Ordinary reads are those of clients; they may trigger read repair, so they
-//! come later. A workload skips the stages for which it has no reads. `stage` says when a stage ends, except for
-//! local reads that need `isolation`. The history records each round's deadline, so checkers need nothing else.
+//! A workload skips the stages for which it has no reads. Each round's deadline is recorded for the checkers.
 
 mod answers;
 mod deadlines;
@@ -55,7 +55,7 @@ pub struct FinalReadRule<'p> {
     pub(super) workloads: Vec<CheckedWorkload>,
     isolated_reads: Option<IsolatedRead>,
     has_repair: bool,
-    /// Whether queues and logs are drained. A crash state that will crash again must keep its messages.
+    /// Whether to drain queues and logs. It is false if the server will be crashed again and must keep its messages.
     pub should_drain: bool,
 }
 
@@ -64,16 +64,16 @@ pub struct FinalReadRule<'p> {
 pub struct CurrentTime {
     /// In nanoseconds since the run began.
     pub time: u64,
-    /// The stall time since the final reads began: how long an overloaded machine has kept the nodes from running.
+    /// How long an overloaded machine has kept the nodes from running since the final reads began.
     pub stall_time: Duration,
 }
 
 pub(crate) enum FinalReadAction {
     /// Record the note (history entry) that announces each round, and send its reads.
     Read(Vec<RoundRequest>),
-    /// Begin or end an isolation, and record that.
+    /// Partition the nodes from each other for local reads, or reconnect them, and record that.
     Isolate(ReadIsolation),
-    /// Run the repair command again, and record that.
+    /// Run the target's repair command (anti-entropy) again, and record that.
     Repair,
     /// Record these notes. Their time is 0 until the recorder sets it.
     Record(Vec<Event>),
@@ -93,8 +93,8 @@ pub struct RoundRequest {
     pub(crate) nodes: Vec<String>,
     /// The nodes that are no longer asked because they stayed silent, each with the error to record for its reads.
     pub(crate) skipped_nodes: BTreeMap<String, String>,
-    /// The nodes whose ordinary reads are recorded as replica reads, with the `version` that marks them. Only checkers
-    /// of the final state see replica reads, which suits a node that may lag or that clients never use.
+    /// The nodes that may lag or that clients never use. Their ordinary reads are recorded as local reads, which only
+    /// checkers of the final state see. Each value is put in the `version` field of those events, to mark them.
     pub(crate) replica_read_markers: BTreeMap<String, &'static str>,
 }
 
@@ -102,7 +102,7 @@ pub struct RoundRequest {
 pub struct WaitRequest {
     /// In nanoseconds since the run began.
     pub until: u64,
-    /// The awaited condition, for the progress message, and its deadline. `None` between rounds that pass.
+    /// What the pause waits for, as text for the user, and its deadline. `None` if the last round had the right data.
     pub(crate) cause: Option<(String, u64)>,
 }
 
@@ -123,7 +123,7 @@ struct RuleContext<'a> {
     /// The state of the cluster when the final reads began.
     cluster_state: FinalReadsBegin,
     deadlines: Deadlines,
-    /// `None`: local reads need no isolation.
+    /// How the target serves local reads in isolation, or `None` if they need no isolation.
     isolated_reads: Option<IsolatedRead>,
     isolations: Vec<Isolation>,
     /// When the latest repair ended. `None`: the replicas must converge without one.

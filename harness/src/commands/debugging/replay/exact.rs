@@ -20,7 +20,7 @@ pub(super) struct ExactArguments {
     /// Stop before an operation, and wait for gdb
     #[arg(long, requires = "exact")]
     gdb: bool,
-    /// Its line in the history [default: the counterexample's last]
+    /// That operation's history line [default: the counterexample's last]
     #[arg(long, value_name = "LINE", requires = "gdb")]
     at: Option<usize>,
     /// The node to debug [default: the operation's]
@@ -40,7 +40,7 @@ pub(super) fn replay_exactly(
     recording.check_qemu().map_err(Failure::usage)?;
     let stop = arguments.gdb.then(|| recording.stop_point(arguments.at, arguments.node.as_deref()));
     let stop = stop.transpose().map_err(Failure::usage)?;
-    // The recorded plan may name files that exist only on the original machine. A bundle has a portable copy.
+    // The recorded plan may name files of the original machine. A bundle (an archive of a run) has a portable plan.
     let run = RunDirectory::open(original).map_err(Failure::usage)?;
     let plan = match read_plan(recording.plan().map_err(Failure::usage)?) {
         Err(_) if Bundle::root_of(&run).is_some() => read_plan(&Bundle::plan_of(&run)),

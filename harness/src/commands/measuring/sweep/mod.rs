@@ -59,7 +59,7 @@ pub(crate) struct SweepArguments {
     /// Faults, separated by commas [default: the file's, else partition,delay,kill,pause]
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     fault: Vec<Fault>,
-    /// How long each of these faults lasts, and the least time measured before it [default: 2.5s; for external targets 6s]
+    /// Duration of each fault, and the minimum time to measure before it [default: 2.5s; for external targets 6s]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     lasting: Option<Duration>,
     /// Print the configurations as a table file, and run nothing. Pass --fault and --lasting when you run that file
@@ -117,6 +117,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
     let faults = FaultSelection { kinds: arguments.fault.clone(), lasting: arguments.lasting };
     if arguments.print {
         let table = arguments.axes.table().map_err(Failure::usage)?;
+        // The grid is built only to validate the table.
         table.to_grid(&faults).map_err(Failure::usage)?;
         print_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
         return Ok(0);
@@ -135,15 +136,15 @@ fn run_cells(
     let name = arguments.file.as_ref().map_or_default(|file| file.display().to_string());
     let verdict = add_cases(reporter, &name, &sweep, &runner.output_dir);
     if sweep.runs > 0 {
-        let scope = runner.executor.scope();
+        let checked_scope = runner.executor.scope();
         let policies = grid.describe_policies();
-        let text = |style: Style| match policies.as_str() {
+        let render = |style: Style| match policies.as_str() {
             "" => sweep.text(style),
             policies => format!("{}\n{}", sweep.text(style), style.wrap("", policies)),
         };
-        reporter.add_summary_case(&name, &text(Style::PLAIN), &scope);
+        reporter.add_summary_case(&name, &render(Style::PLAIN), &checked_scope);
         sweep.write_with(&runner.output_dir, &policies, &samples).map_err(Failure::harness)?;
-        let text = format!("\n{}\n{}", text(style()), scope.text(style()));
+        let text = format!("\n{}\n{}", render(style()), checked_scope.text(style()));
         print_with_report_path(&text, &runner.output_dir.join("report.html"))?;
     }
     final_exit_code(verdict, result)

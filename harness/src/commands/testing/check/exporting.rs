@@ -1,4 +1,4 @@
-//! `--export`: writes a history as EDN for Jepsen and Knossos, with one file for each key.
+//! `schism check --export`: writes a history in the EDN format of Jepsen and Knossos, with one file for each key.
 
 use std::collections::HashSet;
 use std::fs::{self, File};
@@ -27,7 +27,7 @@ pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Res
     } else {
         vec![(keys.first().copied().unwrap_or_default(), path.to_owned())]
     };
-    // An export looks like any other history, so an existing file is overwritten only if its content is identical.
+    // An existing file may be a history that the user needs, so it is overwritten only with identical content.
     for (key, file) in &files {
         let is_identical = || is_export(history, key, file);
         guard.check_overwrite("--export", file, "an export of this history", is_identical)?;
@@ -44,12 +44,12 @@ fn is_export(history: &History, key: &str, path: &Path) -> bool {
         && fs::read(path).is_ok_and(|saved| saved == text)
 }
 
-/// Returns a file name for `key` that is not in `taken`, and adds it. Names that differ only in case are equal, because
-/// some file systems ignore case.
+/// Returns a path in `directory` for `key`, with a name that is not yet in `taken`, and adds the name to `taken`. Names
+/// are compared in lower case, because some file systems ignore case.
 fn unique_file_for_key(key: &str, directory: &Path, taken: &mut HashSet<String>) -> PathBuf {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_');
-    let letter = |letter: char| if is_plain(letter) { letter } else { '-' };
-    let name: String = key.chars().map(letter).take(FILE_NAME_BYTES_MAX).collect();
+    let sanitize = |letter: char| if is_plain(letter) { letter } else { '-' };
+    let name: String = key.chars().map(sanitize).take(FILE_NAME_BYTES_MAX).collect();
     let name = if name.is_empty() { "without-key".to_owned() } else { name };
     let numbered = (2..).map(|number| format!("{name}-{number}"));
     let mut names = std::iter::once(name.clone()).chain(numbered);

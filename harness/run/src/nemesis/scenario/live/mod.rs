@@ -1,8 +1,9 @@
-//! Executes the `schism ctl` calls of a live session, and records them as a scenario that replays the session.
+//! Executes the `schism ctl` calls of a `schism up` session, and records them as a *scenario* (a list of fault steps).
 //!
-//! Calls wait concurrently. When a call's step is ready, it is appended to a single [`ScenarioRound`] (one pass through
-//! a scenario), and the time since the previous step becomes a `sleep` step. A replay therefore makes the same random
-//! choices, and refused or cancelled calls leave no trace. *Bindings* map selectors such as `leader` to nodes.
+//! Each call asks for one step, and several calls may wait at once, for example for a leader. Only when a step can run
+//! is it appended to the [`ScenarioRound`] that executes the scenario, after a `sleep` step for the time since the last
+//! one. Refused or cancelled calls are never appended, so a replay makes the same random choices. *Bindings* map
+//! selectors such as `leader` to nodes.
 
 mod events;
 mod faults;
@@ -46,7 +47,7 @@ pub(crate) struct LiveScenario {
     awaited: Duration,
     /// Whether a new leader was found since the selectors were bound.
     has_leader_changed: bool,
-    /// The length of each node's log before the last fault began or ended.
+    /// Each log's length when the last fault began or ended. A step that awaits a log line searches from there.
     log_offsets: BTreeMap<String, u64>,
 }
 
@@ -55,7 +56,7 @@ struct OpenCall {
     responder: Responder,
     arrived_at: Instant,
     timeout: Duration,
-    /// Whether the reply waits for restarted nodes, commands and membership changes.
+    /// Whether the reply is delayed until restarted nodes answer, and commands and membership changes have ended.
     awaits_effect: bool,
     leader_query: LeaderQuery,
     listener: Option<TriggerListener>,
@@ -140,7 +141,6 @@ impl LiveScenario {
         Ok(())
     }
 
-    /// Heals the remaining faults, as the end of a round does.
     pub(crate) async fn finish(
         &mut self,
         cluster: &mut Cluster,
