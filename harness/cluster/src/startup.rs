@@ -30,7 +30,7 @@ use super::probe::NodeProbe;
 use super::space::DiskSpaceWatch;
 use super::{Cluster, Links, catch_up};
 
-/// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
+/// New nodes first synchronize with every peer (*catch up*). Each pair of nodes adds this to `timeouts.startup`.
 const CATCH_UP_PER_PAIR: Duration = Duration::from_millis(40);
 
 impl Cluster {
@@ -52,6 +52,7 @@ impl Cluster {
         directory: &RunDirectory,
         records_events: bool,
     ) -> Result<Cluster> {
+        // Forget the variables, such as tokens, that the setup of an earlier cluster has exported.
         workloads::exported::clear();
         let links = Links::new(Network::build(plan, directory).await?, &plan.suite)?;
         let mut cluster = Cluster {
@@ -126,8 +127,8 @@ impl Cluster {
     pub async fn set_up_again(&self) -> Result<()> {
         let (suite, target) = (&self.plan.suite, &self.target);
         let nodes = self.node_contexts(&suite.member_names());
-        let group = target.setup(suite, SetupScope::Group, &nodes).await;
-        group.and(target.setup(suite, SetupScope::Cluster, &nodes).await)
+        let group_result = target.setup(suite, SetupScope::Group, &nodes).await;
+        group_result.and(target.setup(suite, SetupScope::Cluster, &nodes).await)
     }
 
     /// Marks all writes so far as durable, so that no simulated power loss undoes the nodes' initialization. From now
@@ -136,18 +137,19 @@ impl Cluster {
         for node in self.nodes.values_mut() {
             node.syncs_new_disks = true;
             node.runner.request::<()>(MachineRequest::Settle)?;
-            // Each writeback blocks this thread.
+            // The request above flushes the disk and blocks this thread, so let other tasks run between nodes.
             tokio::task::yield_now().await;
         }
         Ok(())
     }
 
-    /// Returns the driver, which creates the workload's clients for this cluster.
+    /// Returns the *driver*, the factory for this cluster's clients. The target may build one specially for the
+    /// cluster.
     pub fn driver(&self) -> Arc<dyn Driver> {
         let NodeProbe { target, node, .. } =
             &self.tested_nodes().next().expect("a cluster has nodes").1.probe;
-        let own = target.info.client_environment.as_ref().and_then(|hooks| hooks.driver(node));
-        own.unwrap_or_else(|| Arc::clone(&target.info.driver))
+        let custom = target.info.client_environment.as_ref().and_then(|it| it.driver(node));
+        custom.unwrap_or_else(|| Arc::clone(&target.info.driver))
     }
 
     /// Returns the addresses and directories of these nodes. *Panics* if a name is unknown.

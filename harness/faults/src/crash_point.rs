@@ -19,7 +19,7 @@ use sandbox::process::ExitEvidence;
 use super::power_loss::{discard_connections, discard_unsynced};
 use super::prelude::*;
 
-/// The limit of `hold`, the time for which the breakpoint blocks its operation. A kill has to wait that long.
+/// The upper limit of the option `hold`. It is low, because killing the node has to wait for the blocked operation.
 const HOLD_MAX: Duration = Duration::from_secs(3);
 
 /// How a node crashes.
@@ -44,7 +44,7 @@ impl fmt::Display for CrashKind {
 fault_options! {
     /// Parameters of crashes at a file operation.
     #[derive(Default)]
-        pub struct CrashPointSpec {
+    pub struct CrashPointSpec {
         /// The operations that count; default: all.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub operations: Vec<FileOperation>,
@@ -52,11 +52,11 @@ fault_options! {
         /// `wal/*.log`, or all of it after a leading `/`; default: any file.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         pub files: String,
-        /// Which matching operation since the fault began; default: random, up to 16.
+        /// Crash before the nth matching operation of the fault; default: random, up to 16.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(range(min = 1))]
         pub nth: Option<u64>,
-        /// Counts 32 of the node's frequent operations, such as log appends, as one; default: false.
+        /// Favours rare operations: 32 frequent ones, such as log appends, count as one; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub prefer_rare: bool,
         /// How long the operation blocks before the crash, while other threads continue; default: 0s, at most 3s.
@@ -66,11 +66,11 @@ fault_options! {
         /// Whether writes without an fsync survive; default: kill, but power-loss in `schism crash-points`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub by: Option<CrashKind>,
-        /// Starts with the fault, as in `command`, so that the crash can interrupt it. If it fails first, there is
-        /// no crash; default: none.
+        /// A command, as in the fault `command`, to start so that the crash can interrupt it. If it fails first, there
+        /// is no crash; default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub run: Vec<String>,
-        /// The node first crashes and restarts, so that its recovery is counted; default: false.
+        /// Crash and restart the node first, so that its recovery's operations count; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub recovery: bool,
     }
@@ -82,13 +82,15 @@ fault_options! {
 pub struct CrashPointAct {
     node: String,
     by: CrashKind,
-    /// The operation to crash before. Without `nth`, the node crashes once `run` succeeds, or else when the fault ends.
+    /// The operation to crash before. If its `nth` is `None`, operations are only counted. The node then crashes once
+    /// the command `run` succeeds or, without a command, when the fault ends.
     pub before: Breakpoint,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     run: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     recovery: bool,
-    /// The index of the disk state after a power loss, among those that `model` allows. `None`: a random state.
+    /// A power loss can leave many disk states, depending on which unsynced writes survive. This is the index of one of
+    /// those that `model`, the file system's guarantees, allows. `None` picks a random state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     state: Option<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -136,10 +138,10 @@ impl CrashPointAct {
     }
 }
 
-/// The `crash-point` fault: crashes one node at a breakpoint on its disk.
+/// Carries out one `CrashPointAct` on the cluster.
 pub struct CrashPoint {
     act: CrashPointAct,
-    /// The task that executes `run`, until that has ended. Dropping the task kills the command.
+    /// Holds the task that executes the command `run`, until that has ended. Dropping the task kills the command.
     command: JoinSet<Result<String>>,
     has_killed: bool,
 }

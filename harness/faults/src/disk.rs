@@ -15,8 +15,7 @@ use super::prelude::*;
 fault_options! {
     /// Parameters of disk faults.
     pub struct DiskSpec {
-        /// The fraction of writes or fsyncs that fail with EIO, or ENOSPC for all writes, or the delay of each
-        /// fsync.
+        /// What goes wrong: a fraction of writes or fsyncs fails with EIO, the disk is full, or each fsync is delayed.
         pub error: DiskError,
         /// Whether the node loses power at the end, while fsyncs are still slow; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -59,18 +58,17 @@ impl fmt::Display for DiskError {
 pub struct DiskAct {
     node: String,
     error: DiskError,
-    /// Whether the node loses its power at the end, while the disk is still faulty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     power_loss: bool,
 }
 
 impl_affected!(DiskAct.node);
 
-/// The `disk` fault: makes writes or fsyncs of one node fail, or slows them down.
+/// Carries out one `DiskAct` on the cluster.
 pub struct Disk {
     act: DiskAct,
     /// The disk's counts of failed and delayed operations when the fault began.
-    before: DiskFaultCounts,
+    counts_before: DiskFaultCounts,
 }
 
 impl Fault for Disk {
@@ -129,14 +127,14 @@ impl Fault for Disk {
     }
 
     fn nemesis(act: DiskAct) -> Disk {
-        Disk { act, before: DiskFaultCounts::default() }
+        Disk { act, counts_before: DiskFaultCounts::default() }
     }
 }
 
 #[async_trait]
 impl Nemesis for Disk {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.disk(&self.act.node)?.fault_counts()?;
+        self.counts_before = cx.cluster.disk(&self.act.node)?.fault_counts()?;
         cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &fault_settings(self.act.error))
     }
 
@@ -147,8 +145,8 @@ impl Nemesis for Disk {
         // Stop injecting errors before reading the counts. Otherwise a failure in between would go unnoticed.
         cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &DiskFaultSettings::default())?;
         let now = cx.cluster.disk(&self.act.node)?.fault_counts()?;
-        let failed = now.failures().saturating_sub(self.before.failures());
-        let slow = now.slow_syncs.saturating_sub(self.before.slow_syncs);
+        let failed = now.failures().saturating_sub(self.counts_before.failures());
+        let slow = now.slow_syncs.saturating_sub(self.counts_before.slow_syncs);
         cx.evidence.set_effective(failed + slow > 0);
         cx.evidence.note("operations that failed", failed);
         cx.evidence.note("syncs that were slow", slow);

@@ -8,7 +8,7 @@ use sandbox::process::StateEvidence;
 
 use super::prelude::*;
 
-/// Holds the names of the nodes to pause, which are also the fault's act (planned injection).
+/// Pauses the nodes with these names. The same list is the fault's *act*, its entry in the plan.
 pub struct Pause(Vec<String>);
 
 impl Fault for Pause {
@@ -21,7 +21,7 @@ impl Fault for Pause {
         about: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
-        // The planner keeps other faults off the nodes, but the steps of a scenario may share them.
+        // No other planned fault may use the paused nodes, except for the steps of a scenario (a scripted sequence).
         tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes, FaultTag::CausesTimeouts],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("pause", 2, "every: 700ms, lasting: 1200ms")],
@@ -33,8 +33,8 @@ impl Fault for Pause {
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {
-        // An *outage* leaves some nodes working while others miss their writes, so pausing all nodes is not one.
-        // `schism explore` begins its chains of faults with an outage, to hit the nodes while they catch up.
+        // In an *outage*, some nodes miss writes that the others accept, so pausing all nodes is not one. `schism
+        // explore` begins with an outage, so that its next fault hits nodes that are still fetching the missed writes.
         OptionsInfo { is_outage: spec.at_once != AtOnce::All, ..OptionsInfo::default() }
     }
 
@@ -48,9 +48,9 @@ impl Nemesis for Pause {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let mut states = BTreeMap::new();
         for node in &self.0 {
-            states.insert(node.clone(), describe(cx.cluster.pause(node).await?));
+            states.insert(node.clone(), thread_states(cx.cluster.pause(node).await?));
         }
-        let is_stopped = |states: &String| states.chars().all(|state| state == 'T');
+        let is_stopped = |threads: &String| threads.chars().all(|state| state == 'T');
         cx.evidence.set_effective(states.values().any(is_stopped));
         cx.evidence.note_each("threads while paused", &states);
         Ok(())
@@ -64,13 +64,13 @@ impl Nemesis for Pause {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let mut states = BTreeMap::new();
         for node in &self.0 {
-            states.insert(node.clone(), describe(cx.cluster.resume(node).await?));
+            states.insert(node.clone(), thread_states(cx.cluster.resume(node).await?));
         }
         cx.evidence.note_each("threads when resumed", &states);
         Ok(Healed::Over)
     }
 }
 
-fn describe(evidence: Option<StateEvidence>) -> String {
+fn thread_states(evidence: Option<StateEvidence>) -> String {
     evidence.map_or_else(|| NOT_RUNNING.to_owned(), |evidence| evidence.states)
 }

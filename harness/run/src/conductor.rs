@@ -1,5 +1,5 @@
 //! Runs the phases of a run in order, and completes its history at the end, even after an error or an interrupt.
-//! Besides operations, a history has *notes* (the harness's observations) and *gaps* (what it could not establish).
+//! Besides operations, a history has *notes* (the harness's observations) and *gaps* (what it could not check).
 
 use anyhow::Result;
 use checker::Reason;
@@ -23,7 +23,7 @@ use crate::supervisor::{
 use crate::timeline::container_workloads::ContainerWorkloads;
 use crate::timeline::run_timeline;
 
-/// Holds the state that the phases share.
+/// Runs the phases. Its `supervisor` owns the cluster, injects the faults, and records any node that crashes.
 pub struct Conductor<'r> {
     supervisor: Supervisor<'r>,
     machine_load: MachineLoad,
@@ -43,27 +43,27 @@ impl<'r> Conductor<'r> {
         }
     }
 
-    /// Runs all phases, from the setup of the workloads to the probes, which test availability at the end.
+    /// Runs all phases: setup, workloads under faults, recovery, final reads, and a last test of availability.
+    /// `containers` describes the workloads that run inside the target's own containers, if there are any.
     pub async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
-        let Conductor { supervisor, machine_load: machine, leader_changes: leaders, .. } = self;
+        let Conductor { supervisor, machine_load: load, leader_changes, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
         if plan.suite.cluster.syncs_first_start() {
             supervisor.cluster.make_disks_durable().await?;
         }
-        containers.not_checked.iter().try_for_each(|subject| recorder.record_unchecked(subject))?;
-        let target = &supervisor.cluster.target;
-        target
-            .info
-            .unchecked_limitations
-            .iter()
-            .try_for_each(|subject| recorder.record_unchecked(subject))?;
+        let limitations = &supervisor.cluster.target.info.unchecked_limitations;
+        for subject in containers.not_checked.iter().chain(limitations) {
+            recorder.record_unchecked(subject)?;
+        }
+        // Record which nodes no client talks to by design, so that the report does not warn that they were idle.
         idle_replicas::record_backends(supervisor)?;
         let client_process = clients.keep_process_alive();
         supervisor.cluster.supervise_during(clients.await_connectable()).await??;
         supervisor.find_primary().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
-        let (generators, mut timer) = run_timeline(supervisor, machine, leaders).await?;
+        // Run the workloads and faults. The returned timer limits all later waits for the cluster to recover.
+        let (generators, mut timer) = run_timeline(supervisor, load, leader_changes).await?;
         // Restart the shared client process, so that a timed-out request cannot take effect during the final reads.
         drop(client_process);
         let _client_process = clients.keep_process_alive();
@@ -77,10 +77,13 @@ impl<'r> Conductor<'r> {
         }
         let mut target_state = await_quiescence(supervisor, &mut timer).await?;
 
+        // Wait for containers that generate their own load, because they may end with a check.
         containers.await_self_driven(supervisor).await?;
         let final_checks = |it: &dyn Workload| it.hooks().map_or_default(RunHooks::final_checks);
         invoke_serially(supervisor, "checks", final_checks).await?;
         containers.record_gaps(supervisor)?;
+        // `target_state` is `None` if the target's repair command failed. The final reads return `None` if they had to
+        // restart a node; the replicas must then converge again before the reads are repeated.
         let is_quiescent = loop {
             let Some(state) = target_state else { break false };
             match read_final_state(supervisor, &mut timer, state).await? {
@@ -96,10 +99,11 @@ impl<'r> Conductor<'r> {
         }
         await_stable_nodes(supervisor).await?;
         idle_replicas::record_gaps(supervisor)?;
+        // If a node reads data from outside the disk that the harness controls, disk faults did not test that data.
         if let Some(reason) = find_late_outside_read(&mut supervisor.cluster)? {
             recorder.record_gap(Reason::DataOutsideDisk.because(&reason))?;
         }
-        if let Some(changes) = leaders.summarize(&supervisor.cluster).await {
+        if let Some(changes) = leader_changes.summarize(&supervisor.cluster).await {
             recorder.record_note(&changes)?;
         }
         supervisor.finish_elections().await
@@ -124,10 +128,10 @@ impl<'r> Conductor<'r> {
         self.record_log_matches()?;
         marks.extend(marks::collect(&run.plan.suite, run.directory, &counters)?);
         if !marks.is_empty() {
-            let marks = marks
+            let hits = marks
                 .into_iter()
-                .map(|(name, mark)| (name, MarkHits { about: mark.about, hits: mark.hits }));
-            run.recorder.record_note(&Marks(marks.collect()))?;
+                .map(|(name, it)| (name, MarkHits { about: it.about, hits: it.hits }));
+            run.recorder.record_note(&Marks(hits.collect()))?;
         }
         self.is_complete = true;
         run.recorder.finish()?;
@@ -151,7 +155,7 @@ impl Drop for Conductor<'_> {
         let RunContext { recorder, clients, .. } = self.supervisor.run;
         // Errors are ignored here, so that they do not hide the error that ended the run.
         if let Some(full) = self.supervisor.cluster.disk_space.full() {
-            // Skip the nodes' logs and assertions: errors that a full results disk caused are not their fault.
+            // The disk with the run directory is full. Skip logs and assertions, as the nodes are not to blame.
             let _ = recorder.record_gap(full.unknown_reason());
             return;
         }
@@ -181,10 +185,8 @@ async fn invoke_serially(
         for invocation in invocations {
             let mut event = invoke_event(run.recorder.next_process_id(), &node, &invocation);
             run.recorder.record(&mut event)?;
-            apply_completion(
-                &mut event,
-                supervisor.cluster.supervise_during(client.invoke(&invocation)).await?,
-            );
+            let reply = supervisor.cluster.supervise_during(client.invoke(&invocation)).await?;
+            apply_completion(&mut event, reply);
             run.recorder.record(&mut event)?;
             client.fatal_error().cloned().map_or(Ok(()), Err)?;
         }

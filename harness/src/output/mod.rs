@@ -1,6 +1,6 @@
-//! What commands print and write: messages, help, exit codes, and the result of a command.
+//! The output that all commands share: messages, help, exit codes and result files.
 //!
-//! This module imports neither `options` nor a command.
+//! To keep dependencies one-way, this module must not import `crate::options` or any command.
 
 pub(crate) mod console;
 pub(crate) mod failure;

@@ -1,4 +1,4 @@
-//! Collects a benchmark's passed and failed checks and its *gaps* (what could not be checked), and derives the verdict.
+//! Derives a benchmark's verdict from its *checks* (limits that it met or missed) and *gaps* (what went unchecked).
 
 use checker::{Gap, Ruling, Undecided, Waiver};
 use results::bench::Check;
@@ -6,14 +6,14 @@ use results::bench::Check;
 /// The checks and gaps of a benchmark, or of its comparison with a baseline.
 #[derive(Default)]
 pub struct BenchChecks {
-    /// The checks that were decided, met or not.
+    /// The checks that passed or failed.
     pub checks: Vec<Check>,
-    /// What could not be decided, or was not checked.
+    /// The checks that could not be decided, and the subjects that were not checked at all.
     pub gaps: Vec<Gap>,
 }
 
 impl BenchChecks {
-    /// Returns invalid if a check failed, else unknown if an undecided gap is not accepted by `waivers`, else valid.
+    /// Returns invalid if a check failed, unknown if one is undecided and not in `waivers`, or else valid.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         let has_failed = self.checks.iter().any(|check| !check.is_met);
         Ruling::of(has_failed, self.gaps.iter().cloned(), waivers)
@@ -25,7 +25,7 @@ impl Extend<Result<Check, Undecided>> for BenchChecks {
         for check in checks {
             match check {
                 Ok(check) => self.checks.push(check),
-                Err(gap) => self.gaps.push(gap.into()),
+                Err(undecided) => self.gaps.push(undecided.into()),
             }
         }
     }

@@ -1,12 +1,12 @@
 //! The fault `crash-at`: crashes a node at a named point in its storage code, such as after a log record was written
 //! and before it is synced, or after the fsync and before the write is acknowledged.
 //!
-//! A kill from outside rarely hits such a point. Here the harness instructs the node's file layer to kill the process
-//! at the point. The node stays down until the fault ends. With `power-loss` it also loses unsynced writes. It then
-//! pauses at the point instead, and `poll` kills it without letting its connections send FIN or RST.
+//! A kill from outside rarely hits such a point, so the harness tells the node's file layer to kill its own process
+//! there. The node stays down until the fault ends. With `power-loss` it also loses unsynced writes, and it pauses at
+//! the point instead: `poll` then kills it so that, as in a real power loss, its connections send no FIN or RST.
 //!
-//! Every write passes through the log. Tables, manifests and new logs are written when a memtable is full (64 MiB by
-//! default), which a run of a few minutes never reaches: their points need a suite with smaller memtables.
+//! Every write reaches the points in the write-ahead log. The other points are reached only when a full memtable is
+//! flushed. A short run never fills the default 64 MiB, so these points need a suite with smaller memtables.
 
 use std::fmt;
 
@@ -25,8 +25,8 @@ const ALWAYS_REACHED: [Point; 3] = [Point::LogTorn, Point::LogWritten, Point::Lo
 fault_options! {
     /// Parameters of crashes at a point.
     pub struct CrashSpec {
-        /// Half of a log record is written; all of it, but not synced; synced, but not acknowledged; or this step
-        /// of writing a table is done. One is chosen each time. Points after `log-synced` need `memtable-bytes`.
+        /// Where to crash: after writing half a log record, all of it, or syncing it, or at a step of writing a table.
+        /// Each crash picks one of these points. Those after `log-synced` need `memtable-bytes`.
         pub points: Vec<Point>,
         /// Whether writes without an fsync are lost too; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -40,12 +40,10 @@ fault_options! {
 pub struct Crash {
     node: String,
     point: Point,
-    /// Whether the node also loses what it had not synced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     power_loss: bool,
 }
 
-/// Shows node and point: `n1: log synced and not acknowledged, with power loss`.
 impl fmt::Display for Crash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Crash { node, point, power_loss } = self;
@@ -55,14 +53,14 @@ impl fmt::Display for Crash {
 
 impl_affected!(Crash.node);
 
-/// The nemesis that makes a node crash at a point.
+/// Carries out one planned crash on the cluster.
 pub struct CrashAt {
     crash: Crash,
-    /// How many such crashes the node's disk had counted before this fault.
+    /// How often the node had reached a crash point before this fault began.
     crashes_before: u64,
     /// Whether the node pauses (SIGSTOP) at the crash point, so that the harness can simulate a power loss there.
-    stops_at_point: bool,
-    /// How the process exited at that point.
+    pauses_at_point: bool,
+    /// The exit status of the process, once `poll` has killed it at the crash point.
     exit: Option<ExitEvidence>,
 }
 
@@ -79,6 +77,7 @@ impl Fault for CrashAt {
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
         requires: &[CRASH_POINTS],
         tags: &[FaultTag::ReservesNodes, FaultTag::InterceptsDisk],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[
             (
                 "crash in the log",
@@ -124,7 +123,7 @@ impl Fault for CrashAt {
     }
 
     fn nemesis(crash: Crash) -> CrashAt {
-        CrashAt { crash, crashes_before: 0, stops_at_point: false, exit: None }
+        CrashAt { crash, crashes_before: 0, pauses_at_point: false, exit: None }
     }
 }
 
@@ -133,28 +132,24 @@ impl Nemesis for CrashAt {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let mut disk = cx.cluster.disk(&self.crash.node)?;
         self.crashes_before = disk.fault_counts()?.crashes;
-        self.stops_at_point = disk.set_pause_at_crash_point(self.crash.power_loss)?;
-        disk.set_faults(
-            cx.fault,
-            &DiskFaultSettings { crash_at: Some(self.crash.point), ..DiskFaultSettings::default() },
-        )
+        self.pauses_at_point = disk.set_pause_at_crash_point(self.crash.power_loss)?;
+        let crash_at = Some(self.crash.point);
+        disk.set_faults(cx.fault, &DiskFaultSettings { crash_at, ..DiskFaultSettings::default() })
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let mut disk = cx.cluster.disk(&self.crash.node)?;
-        if self.stops_at_point
-            && self.exit.is_none()
-            && disk.fault_counts()?.crashes > self.crashes_before
-        {
-            self.exit = disk.cancel_crash(cx.fault, true).await?;
+        let must_kill_at_point = self.pauses_at_point && self.exit.is_none();
+        if must_kill_at_point && disk.fault_counts()?.crashes > self.crashes_before {
+            self.exit = disk.cancel_crash(cx.fault, /* cuts_power */ true).await?;
         }
         Ok(())
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         let Crash { node, power_loss, .. } = &self.crash;
-        let exit =
-            cx.cluster.disk(node)?.cancel_crash(cx.fault, self.stops_at_point).await?.or(self.exit);
+        let exit = cx.cluster.disk(node)?.cancel_crash(cx.fault, self.pauses_at_point).await?;
+        let exit = exit.or(self.exit);
         let reached =
             cx.cluster.disk(node)?.fault_counts()?.crashes.saturating_sub(self.crashes_before);
         cx.evidence.set_effective(exit.is_some() && reached > 0);

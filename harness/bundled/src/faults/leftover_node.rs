@@ -11,9 +11,10 @@ use super::foreign_cluster::{self, StopLeftover};
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-/// The nemesis that wipes and isolates a node, and runs the earlier cluster. Its act is the node's name.
+/// Carries out the fault: wipes and isolates `node`, and runs a *leftover* node, a member of the earlier cluster.
 pub struct LeftoverNode {
     node: String,
+    /// A future that stops the leftover node, and returns whether that had connected to `node`.
     stop_leftover: Option<StopLeftover>,
 }
 
@@ -61,9 +62,9 @@ impl Nemesis for LeftoverNode {
         if !kill_node(&mut cx, &self.node).await? {
             return Ok(());
         }
-        let all = cx.cluster.plan.suite.node_names();
+        let all_nodes = cx.cluster.plan.suite.node_names();
         // A `Grudge`, as in Jepsen, lists the links to cut.
-        cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all))?;
+        cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all_nodes))?;
         let mut disk = cx.cluster.disk(&self.node)?;
         disk.erase()?;
         let (config, node_dir) = (read_config(disk.node())?, disk.node().local_directory.clone());
@@ -77,9 +78,9 @@ impl Nemesis for LeftoverNode {
         let Some(stop_leftover) = self.stop_leftover.take() else { return Ok(Healed::Over) };
         let node = from_ref(&self.node);
         cx.cluster.kill(node).await?;
-        let has_dialled = stop_leftover.await?;
-        cx.evidence.note("the leftover node reached it", has_dialled);
-        cx.evidence.set_effective(has_dialled);
+        let has_connected = stop_leftover.await?;
+        cx.evidence.note("the leftover node reached it", has_connected);
+        cx.evidence.set_effective(has_connected);
         cx.cluster.disk(&self.node)?.erase()?;
         cx.cluster.links().heal(cx.fault)?;
         Healed::restart(node, cx.cluster).await

@@ -1,4 +1,5 @@
-//! Formats the selftest's results: for each planted bug, how often and how fast it was found, and its control runs.
+//! Formats the results of `schism selftest`. For each bug planted in schism's own store, a row shows how often and how
+//! fast the harness found it, and the verdicts of its *control runs*: the same suite without the bug.
 
 use checker::Verdict;
 
@@ -16,27 +17,27 @@ const HEADER: [&str; 8] = [
     "control run",
 ];
 
-/// Returns the table with aligned columns.
+/// Returns the table with aligned columns. `operations` and `counterexample` are median numbers of operations.
 pub fn format_table(rows: &[SelftestRow]) -> String {
     let header = HEADER.map(str::to_owned);
     let lines: Vec<[String; 8]> = std::iter::once(header).chain(rows.iter().map(cells)).collect();
-    results::align_columns("", &lines, 0..0).trim_end().to_owned()
+    results::align_columns("", &lines, /* right-aligned columns */ 0..0).trim_end().to_owned()
 }
 
 fn cells(row: &SelftestRow) -> [String; 8] {
     let trials = row.found.len() + row.missed;
-    let or_none = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
-    let seconds = |per_mille| {
+    let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
+    let seconds_at_quantile = |per_mille| {
         let took = row.quantile(|cost| cost.took, per_mille);
-        or_none(took.map(|took| format!("{:.1}", took.as_secs_f64())))
+        or_dash(took.map(|took| format!("{:.1}", took.as_secs_f64())))
     };
     [
         row.bug.to_string(),
         format!("{}/{trials}", row.found.len()),
-        seconds(500),
-        seconds(950),
-        or_none(row.quantile(|cost| cost.operations, 500).map(|count| count.to_string())),
-        or_none(row.quantile(|cost| cost.counterexample_ops, 500).map(|count| count.to_string())),
+        seconds_at_quantile(500),
+        seconds_at_quantile(950),
+        or_dash(row.quantile(|cost| cost.operations, 500).map(|count| count.to_string())),
+        or_dash(row.quantile(|cost| cost.counterexample_ops, 500).map(|count| count.to_string())),
         expected_checker(row.bug),
         format_controls(row),
     ]

@@ -2,8 +2,8 @@
 //! (`supervision`). A node that a fault has killed is *held*: its policy is suspended until the fault restarts it.
 //!
 //! ```text
-//! waiting -dependencies-> running -exit-> backing off -delay-> running
-//!                            '-----kill-----'-> held -the fault's restart-> running
+//! waiting --its dependencies are ready--> running --it exits--> backing off --the delay ends--> running
+//! running or backing off --a fault kills it--> held --the fault restarts it--> running
 //! ```
 
 mod after_start;

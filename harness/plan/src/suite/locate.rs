@@ -1,7 +1,7 @@
 //! Finds the line and column of a path in a YAML document, for errors found after parsing.
 //!
-//! The parser reveals positions only in its errors. So this walks the document along the path, and then provokes an
-//! error with a visitor that accepts no value. A map or list has the position of its first entry.
+//! The parser reveals positions only in its errors. So `PathWalker` descends to the value, and `RejectAny`, a visitor
+//! that accepts nothing, provokes an error there. A map or list has the position of its first entry.
 
 use std::fmt;
 
@@ -43,7 +43,7 @@ pub(crate) fn format_path(path: &[PathSegment]) -> String {
     })
 }
 
-/// Skips through a document along the rest of a path.
+/// Descends into a document along the remaining segments of a path, and ignores all other values.
 struct PathWalker<'p>(&'p [PathSegment]);
 
 impl<'de> DeserializeSeed<'de> for PathWalker<'_> {

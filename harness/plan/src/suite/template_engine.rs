@@ -10,7 +10,7 @@ use minijinja::{
     Environment, Error, ErrorKind, Template, UndefinedBehavior, Value, escape_formatter,
 };
 
-/// The instructions that one template may execute, in about a tenth of a second.
+/// How many instructions one template may execute. Using them all takes about a tenth of a second.
 const FUEL: u64 = 2_000_000;
 const OUTPUT_BYTES_MAX: usize = 16 << 20;
 
@@ -40,16 +40,13 @@ pub(crate) fn render(
         Error::new(ErrorKind::WriteFailure, format!("the result exceeds the limit of {limit} MiB"))
     })?;
     let mut text = String::from_utf8_lossy(&output.0).into_owned();
-    // `~` and filters such as `join` bypass the formatter. If neither the template nor its values contain `True` or
-    // `False`, that word in the output must come from a Boolean.
+    // The formatter lowercases Booleans, but the operator `~` and filters such as `join` bypass it. A `True` or `False`
+    // in the output must be such a Boolean, unless the template or its values contain or could capitalize the word.
     let source = template.source();
     let changes_case = ["title", "capitalize"].iter().any(|filter| source.contains(filter));
     for word in ["True", "False"] {
-        if text.contains(word)
-            && !changes_case
-            && !source.contains(word)
-            && !has_text(&values, word)
-        {
+        let may_be_literal = || changes_case || source.contains(word) || has_word(&values, word);
+        if text.contains(word) && !may_be_literal() {
             text = text.replace(word, &word.to_lowercase());
         }
     }
@@ -60,8 +57,8 @@ fn lowercase_boolean(value: &Value) -> Value {
     if value.kind() == ValueKind::Bool { value.is_true().to_string().into() } else { value.clone() }
 }
 
-/// Whether a string in `values` contains `word`. JSON spells its own Booleans in lower case.
-fn has_text(values: &Value, word: &str) -> bool {
+/// Whether a string in `values` contains `word`. Boolean values never match, because JSON spells them in lower case.
+fn has_word(values: &Value, word: &str) -> bool {
     serde_json::to_string(values).ok().is_none_or(|json| json.contains(word))
 }
 
@@ -73,9 +70,8 @@ pub(crate) fn is_limit_exceeded(error: &Error) -> bool {
 /// Quotes `text` as a single shell argument.
 #[expect(clippy::needless_pass_by_value, reason = "the engine converts numbers only for this type")]
 fn quote(text: Cow<'_, str>) -> Result<String, Error> {
-    let to_error =
-        |why: shlex::QuoteError| Error::new(ErrorKind::InvalidOperation, why.to_string());
-    shlex::try_quote(&text).map(String::from).map_err(to_error)
+    let quoted = shlex::try_quote(&text).map(String::from);
+    quoted.map_err(|why| Error::new(ErrorKind::InvalidOperation, why.to_string()))
 }
 
 struct LimitedBuffer(Vec<u8>);

@@ -13,7 +13,7 @@ use crate::suite::Suite;
 /// A target whose nodes can report the state of their replicas.
 #[async_trait]
 pub trait Replicas: Target {
-    /// Returns digests of the node's data. The final reads begin when the digests of all replicas agree.
+    /// Returns digests of the node's data. The harness waits for all replicas to agree before its last reads.
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState>;
 
     /// Returns the node's health. The harness polls it after a restart, so it should be cheap.
@@ -26,23 +26,23 @@ pub trait Replicas: Target {
         suite.cluster.nodes
     }
 
-    /// Returns the command that makes the replicas converge, if they need one.
+    /// Returns the repair command, if the replicas need one to converge.
     fn repairer(&self) -> Option<&dyn Repairer> {
         None
     }
 
-    /// Returns the interface that shows a key's copies, for `schism ctl show`.
+    /// Returns the interface that shows each replica's copy of a key, for `schism ctl show`.
     fn inspector(&self) -> Option<&dyn Inspector> {
         None
     }
 
-    /// Returns the placement of keys, if the suite's `keyspaces` and `weights` decide it.
+    /// Returns the interface that tells which nodes store a key, if the suite's `keyspaces` and `weights` decide that.
     fn keyspaces(&self) -> Option<&dyn Keyspaces> {
         None
     }
 }
 
-/// The command that makes replicas converge before the final reads.
+/// A command, such as an anti-entropy repair, that makes replicas converge after the faults.
 #[async_trait]
 pub trait Repairer: Send + Sync {
     /// Runs or starts a repair of the node's replicas. The harness retries it after an error.
@@ -56,7 +56,7 @@ pub struct Status {
     pub catching_up: u64,
     /// The number of other nodes to which it is connected, if it reports that.
     pub peers: Option<usize>,
-    /// Why it has not recovered from a fault, as a phrase that follows its name: `has 3 hints to hand over`.
+    /// Why the node has not recovered from a fault. It is printed after the node's name: `has 3 hints to hand over`.
     pub degraded: Option<String>,
     /// The number of tombstones that it has removed since its start, if it reports that.
     pub tombstones_reaped: Option<u64>,
@@ -65,10 +65,10 @@ pub struct Status {
 /// The data of a node, summarized for comparison with other nodes.
 #[derive(Clone, Debug, Default)]
 pub struct ReplicaState {
-    /// Why the data may still change, as a phrase that follows the node's name: `waits for 2 late answers`.
+    /// Why the data may still change. It is printed after the node's name: `waits for 2 late answers`.
     pub busy: Option<String>,
     /// Pairs of a shard's name and its hash or log position. They are equal on converged replicas.
     pub digests: Vec<(String, String)>,
-    /// The position of the node's own data in the replicated log, if there is one.
+    /// How far the node has applied the replicated log, if the database has one.
     pub position: Option<u64>,
 }

@@ -21,7 +21,9 @@ pub struct ResolvedTarget {
 }
 
 impl ResolvedTarget {
-    /// Gets the metadata of `target` for a cluster of `nodes`, and fills in its defaults.
+    /// Gets the metadata of `target` for a cluster of `nodes`. If it defines no node groups (nodes with the same role),
+    /// all nodes form one. Groups that are not under test, and so receive no faults, never serve the workload's
+    /// clients.
     pub fn new(target: Arc<dyn Target>, nodes: &[String]) -> ResolvedTarget {
         let mut info = target.describe(nodes);
         if info.groups.is_empty() {
@@ -43,16 +45,16 @@ impl ResolvedTarget {
             Capability::Inspection => self.inspector().is_some(),
             Capability::Placement => self.keyspaces().is_some(),
             Capability::FileOperations => self.info.needs_sandbox,
-            listed => self.info.capabilities.contains(&listed),
+            other => self.info.capabilities.contains(&other),
         }
     }
 
-    /// Returns the interface that shows a key's copies, if the target has it.
+    /// Returns the interface that shows each replica's copy of a key, if the target has it.
     pub fn inspector(&self) -> Option<&dyn Inspector> {
         self.replicas()?.inspector()
     }
 
-    /// Returns the interface for data placement, if the suite's `keyspaces` and `weights` control that.
+    /// Returns the interface that tells which nodes store a key, if the suite's `keyspaces` and `weights` decide that.
     pub fn keyspaces(&self) -> Option<&dyn Keyspaces> {
         self.replicas()?.keyspaces()
     }
@@ -68,12 +70,10 @@ impl ResolvedTarget {
             .map_or(suite.cluster.nodes, |replicas| replicas.replication_factor(suite, keyspace))
     }
 
-    /// Returns an error if this machine lacks something that a run needs.
+    /// Returns an error if this machine lacks something that the target's clients need.
     pub fn check_prerequisites(&self) -> Result<()> {
-        self.info
-            .client_environment
-            .as_ref()
-            .map_or(Ok(()), |clients| clients.check_prerequisites())
+        let environment = self.info.client_environment.as_ref();
+        environment.map_or(Ok(()), |environment| environment.check_prerequisites())
     }
 
     /// Checks that the fault `restart` can upgrade `nodes` to another executable.
@@ -98,7 +98,7 @@ impl Deref for ResolvedTarget {
     }
 }
 
-/// Caches a cluster's resolved target. All caches compare equal, so that they do not affect the equality of suites.
+/// The target that a suite last resolved. It is a field of the suite, so all caches compare equal to not affect `==`.
 #[derive(Default)]
 pub struct TargetCache(Mutex<Option<Arc<CacheEntry>>>);
 
@@ -115,10 +115,9 @@ impl TargetCache {
         spec: Option<&TargetSpec>,
         nodes: Vec<String>,
     ) -> ValidationResult<Arc<ResolvedTarget>> {
-        if let Some(last) =
-            self.entry().filter(|last| last.spec.as_ref() == spec && last.nodes == nodes)
-        {
-            return Ok(Arc::clone(&last.target));
+        let cached = self.entry().filter(|it| it.spec.as_ref() == spec && it.nodes == nodes);
+        if let Some(cached) = cached {
+            return Ok(Arc::clone(&cached.target));
         }
         let target = Arc::new(ResolvedTarget::new(registry::resolve_target(spec)?, &nodes));
         let entry = CacheEntry { spec: spec.cloned(), nodes, target: Arc::clone(&target) };

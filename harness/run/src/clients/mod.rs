@@ -34,10 +34,11 @@ pub struct Clients {
     pub nodes: BTreeMap<String, SocketAddr>,
     /// The workloads, in the order of the suite.
     pub workloads: Vec<Arc<dyn Workload>>,
+    /// The target's factory for clients. It yields a `Connector` for each workload, which connects clients to nodes.
     pub(crate) driver: Arc<dyn Driver>,
-    /// Whether the clients are schism's own. Other clients are wrapped with a hard timeout.
+    /// Whether the clients are schism's own. Others might ignore their timeout, so `BoundedConnector` enforces it.
     pub(crate) are_built_in: bool,
-    /// The timeout of the connections that the harness opens for its own probes and reads.
+    /// The timeout of the connections that the harness opens for its own availability tests and reads.
     pub timeout: Duration,
     /// The longest time that any workload's first client took to start and connect.
     connect_time: OnceLock<Duration>,
@@ -64,7 +65,7 @@ impl Clients {
         }
     }
 
-    /// Returns the addresses in the order of the node numbers: n10 after n2.
+    /// Returns the addresses by node number. The stable sort by name length moves n10 behind n2.
     fn addresses(&self) -> Vec<SocketAddr> {
         self.nodes.iter().sorted_by_key(|(name, _)| name.len()).map(|(_, it)| *it).collect()
     }
@@ -74,21 +75,19 @@ impl Clients {
         self.with_hard_timeout(workloads::connector(workload, &*self.driver, &self.addresses()))
     }
 
-    /// Returns a connector that keeps a multiplexing client's process alive until it is dropped. Returns `None` unless
-    /// all workloads are registers or sets, because other clients may hold locks or messages and must be replaced.
+    /// Some external clients share one process; holding the returned connector keeps it alive. Returns `None` unless
+    /// all workloads are registers or sets: other clients may hold locks or messages, so their process must be able to
+    /// end.
     pub(crate) fn keep_process_alive(&self) -> Option<Arc<dyn Connector>> {
         let mut datatypes = self.workloads.iter().map(|workload| workload.describe().datatype);
         let is_stateless = datatypes.all(|it| matches!(it, Datatype::Register | Datatype::Set));
         self.workloads.first().filter(|_| is_stateless).map(|workload| self.connector(&**workload))
     }
 
-    /// Returns the connector for the final reads of a workload.
+    /// Returns the connector for the *final reads* of a workload, which read all its data after the faults.
     pub(crate) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        self.with_hard_timeout(workloads::final_connector(
-            workload,
-            &*self.driver,
-            &self.addresses(),
-        ))
+        let connector = workloads::final_connector(workload, &*self.driver, &self.addresses());
+        self.with_hard_timeout(connector)
     }
 
     fn with_hard_timeout(
@@ -99,7 +98,8 @@ impl Clients {
         if self.are_built_in { connector } else { Arc::new(BoundedConnector(connector)) }
     }
 
-    /// Waits until a client of each workload can connect. Fails otherwise, rather than run no operations.
+    /// Waits until a client of each workload can connect. Fails after `timeouts.startup`, as the run would test
+    /// nothing.
     pub(crate) async fn await_connectable(&self) -> Result<()> {
         let mut longest = Duration::ZERO;
         let deadline = Instant::now() + self.startup_timeout;
@@ -111,6 +111,7 @@ impl Clients {
                     longest = longest.max(start.elapsed());
                     break;
                 };
+                // Retrying cannot help if the client program itself is broken.
                 BrokenClient::from_connect_error(&error).cloned().map_or(Ok(()), Err)?;
                 ensure!(
                     Instant::now() < deadline,
@@ -138,12 +139,12 @@ pub(crate) fn needs_all_replicas(workload: &dyn Workload) -> bool {
         && checkers.iter().any(|checker| checker.needs().replicas != ReplicaReads::Optional)
 }
 
-/// Returns the reads and transactions of `workload` that end a run, besides its replica reads.
+/// Returns the final reads and transactions of `workload`, except for the reads of each node's own copy.
 pub(crate) fn final_transactions(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
     workload.final_reads().map_or_default(|reads| reads.transactions(history))
 }
 
-/// Returns the operations that start the final drain of `workload`.
+/// Returns the first operations of the *drain*, which empties the queues or logs of `workload` at the end of a run.
 pub(crate) fn first_drain_operations(
     workload: &dyn Workload,
     history: &History,

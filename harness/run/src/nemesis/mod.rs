@@ -1,14 +1,15 @@
-//! The fault scheduler: injects and heals the faults of a plan, and records them with their evidence.
+//! The fault scheduler: injects and heals the faults of a plan, and records them in the history.
 //!
-//! Each fault is recorded as four events: begin requested, active, end requested, and ended, which carries the
-//! evidence. `checker::Faults` decides what a fault without an effect means. A [`Nemesis`] injects and measures it.
+//! A fault has a number (`PlannedFault::fault`) and an *act*, which says what to do to which nodes. A [`Nemesis`]
+//! carries out the act, and collects *evidence*: measurements of its effect. The history gets four events for each
+//! fault: begin requested, active, end requested, and ended, which carries the evidence for `checker::Faults`.
 //!
 //! If a node exits by itself or does not come back after a kill, the history records that, and the run continues.
 //!
-//! A fault that kills nodes lasts until they are *back*: they answer, and have caught up if they lost their disk. The
-//! scheduler waits for that in the background. A fault is delayed while it needs a leader and there is none, or while
-//! it could destroy the last copy of a write (see `disk_loss`). If still delayed at its planned end, it is cancelled.
-//! A fault is identified by its number (`PlannedFault::fault`); its *act* says what it does, and to which nodes.
+//! A fault that kills nodes lasts until they are *back*: they answer, and have copied their data from their peers
+//! (*caught up*) if they lost their disk. The scheduler waits for that in the background. It delays a fault that needs
+//! a leader while there is none, or that could destroy the last copy of a write (see `disk_loss`). A fault that is
+//! still delayed at its planned end is cancelled.
 
 mod binding;
 mod changes;
@@ -38,39 +39,36 @@ use crate::POLL_INTERVAL;
 use crate::history::recorder::Recorder;
 use crate::nemesis::fault::{Evidence, FaultContext, Healed, Nemesis, millis};
 
-/// Injects and heals faults, and records them.
 pub(crate) struct FaultScheduler {
     recorder: Recorder,
-    /// The active faults, by number.
     active: BTreeMap<u64, ActiveFault>,
     /// The delayed faults, by number, with the reason for the delay.
     delayed: BTreeMap<u64, (PlannedFault, String)>,
-    /// Healed faults whose nodes are not back yet, or whose work is still running, by number.
+    /// Healed faults, by number, whose nodes are not back yet or whose background work is still running.
     recovering: BTreeMap<u64, ActiveFault>,
     restart_watch: RestartWatch,
     /// A pending query that asks all nodes whether they have caught up. A paused node delays the answer.
     backlog_query: Option<JoinHandle<CatchUpBacklog>>,
-    /// The leader that faults target, keyed by their index in the suite's `faults` and their planned time.
+    /// Which node was found to be the leader for faults aimed at it, by index in the suite's `faults` and planned time.
     leader_bindings: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
-    /// For a planned fault, the faults that were added to cover newly joined nodes. They are healed with it.
+    /// By a planned fault's number, the copies of it for nodes that joined after planning. They are healed with it.
     extra_faults: BTreeMap<u64, Vec<u64>>,
+    /// How many faults were added during the run. It serves to give each of them an unused number.
     unplanned_fault_count: u64,
     /// The names of the node groups in which a membership change has begun.
     pub(crate) changed_groups: BTreeSet<String>,
     /// Whether a failover is in progress. No disk may be lost meanwhile, as it may hold a write's only copy.
     pub(crate) is_failing_over: bool,
-    /// Extra evidence, such as the round and step, of the faults that scenarios have started, by number.
+    /// For each fault that a scenario (a scripted sequence of steps) has started, its round and step, as evidence.
     step_evidence: BTreeMap<u64, Note>,
-    /// The nodes that have exited unexpectedly.
     pub(crate) crashed_nodes: BTreeSet<String>,
     /// The evidence of the faults that have ended without an effect, by number.
     ineffective: BTreeMap<u64, Note>,
-    /// How many client operations had succeeded when a file was last corrupted.
+    /// How many client operations had succeeded when a file was last corrupted, to tell whether any has since.
     successes_at_corruption: u64,
 }
 
-/// An active fault, with its evidence so far.
 struct ActiveFault {
     planned: PlannedFault,
     nemesis: Box<dyn Nemesis>,
@@ -89,8 +87,8 @@ impl ActiveFault {
         &'a mut self,
         cluster: &'a mut Cluster,
     ) -> (&'a mut dyn Nemesis, FaultContext<'a>) {
-        let ActiveFault { planned: fault, nemesis, evidence, .. } = self;
-        (&mut **nemesis, FaultContext { fault: fault.fault, cluster, evidence })
+        let ActiveFault { planned, nemesis, evidence, .. } = self;
+        (&mut **nemesis, FaultContext { fault: planned.fault, cluster, evidence })
     }
 }
 
@@ -122,7 +120,7 @@ impl FaultScheduler {
         faults.cloned().collect()
     }
 
-    /// Returns the acts (planned injections) of the faults that are active, or whose nodes are not back yet.
+    /// Returns the acts of the faults that are active, or whose nodes are not back yet.
     pub(crate) fn current_acts(&self) -> impl Iterator<Item = &Act> {
         self.active.values().chain(self.recovering.values()).map(|state| &state.planned.act)
     }

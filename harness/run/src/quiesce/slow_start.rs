@@ -1,7 +1,8 @@
-//! Waits for servers that look ready after a fault, but still reject requests, as during a log replay. Otherwise the
-//! final reads would miss them. It polls with reads that stay out of the history: local reads of a node's own copy if
-//! the client has them, because ordinary reads may trigger read repair. Queues and Antithesis test templates have no
-//! read without side effects, so they are polled with recorded operations that overwrite nothing.
+//! Waits for servers that look ready after a fault but still reject requests, for example while they replay a log.
+//! Otherwise the *final reads*, which read all data at the end of a run, would get no answer from them.
+//! The poll is a read that stays out of the history, preferably of the node's own copy, as an ordinary read may trigger
+//! read repair. Queues and Antithesis test templates (the user's test programs) have no read without side effects, so
+//! they are polled with recorded operations that overwrite nothing.
 
 use anyhow::Result;
 use checker::{Function, History};
@@ -30,17 +31,16 @@ pub(crate) async fn await_responsive_nodes(
     supervisor.replace_corrupted_disks().await?;
     let history = run.recorder.read_history()?;
     let mut poller = ReadinessPoller { run, supervisor, timer, generators };
-    let (driver, is_script) = (OperationKind::Driver, !run.plan.script.is_empty());
+    // A *driver* is a program of a test template that generates load. A scripted run lists all its operations.
+    let (driver, is_scripted) = (OperationKind::Driver, !run.plan.script.is_empty());
     for (index, workload) in run.clients.workloads.iter().enumerate() {
         let workload_history = WorkloadHistory::new(&**workload, &history);
-        let is_drained = !first_drain_operations(&**workload, &history).is_empty();
-        if !is_script
-            && workload_history.kinds().contains(&driver)
-            && !workload_history.succeeded_after_faults(&driver)
-        {
+        let has_final_drain = !first_drain_operations(&**workload, &history).is_empty();
+        let runs_drivers = !is_scripted && workload_history.kinds().contains(&driver);
+        if runs_drivers && !workload_history.succeeded_after_faults(&driver) {
             poller.await_success(index, &driver).await?;
-        } else if !is_script && is_drained && workload_history.serving_nodes().is_empty() {
-            // Poll with enqueues, because each dequeue that timed out could explain away a lost message.
+        } else if !is_scripted && has_final_drain && workload_history.serving_nodes().is_empty() {
+            // Poll with enqueues: a timed-out dequeue may take a message, and then no loss could be proved any more.
             poller.await_success(index, &OperationKind::Update).await?;
         } else {
             poller.await_reads(&**workload, &workload_history, &history).await?;
@@ -64,22 +64,23 @@ impl ReadinessPoller<'_, '_> {
         let connector = self.run.clients.connector(&*self.run.clients.workloads[index]);
         let mut client = ProbeClient::new(self.run, self.timer, connector);
         client.is_recording = true;
-        let (placed, others) =
+        let (own_nodes, other_nodes) =
             self.supervisor.members_by_placement(&self.run.plan.suite.workloads[index]);
         let has_leader = self.run.plan.suite.cluster.supports(Capability::Leader);
         let mut retries = self.timer.retries(self.supervisor);
-        for node @ (name, _) in placed.iter().chain(others.iter().filter(|_| has_leader)).cycle() {
+        // The leader may have moved to a node that the workload's clients do not use.
+        let nodes = own_nodes.iter().chain(other_nodes.iter().filter(|_| has_leader));
+        for node @ (name, _) in nodes.cycle() {
             let Some(invocation) = sampler.next_of_kind(kind) else { break };
             let completion =
                 self.supervisor.cluster.supervise_during(client.send(node, &invocation)).await??;
             sampler.report_outcome(&invocation, completion.clone());
-            // A test template's driver command that fails has found a violation, so it is not retried.
-            let is_decided =
+            // A driver that fails has found a violation, so it is not retried.
+            let found_violation =
                 matches!((&completion, kind), (Completion::Fail(_), OperationKind::Driver));
             let (Completion::Fail(error) | Completion::Info(error)) = completion else { break };
-            if is_decided
-                || !retries.wait_to_retry(self.supervisor, &format!("{name}: {error}")).await?
-            {
+            let error = format!("{name}: {error}");
+            if found_violation || !retries.wait_to_retry(self.supervisor, &error).await? {
                 break;
             }
         }
@@ -106,14 +107,15 @@ impl ReadinessPoller<'_, '_> {
         let mut reads = info.replica_reads(&history.keys(info.keyspace));
         reads.truncate(1);
         if let Some(read) = reads.first_mut() {
-            let local = [read.clone()];
+            let local_read = [read.clone()];
             let nodes = [answering, silent.clone()].concat();
-            if self.await_any_answer(workload, &nodes, &local).await? {
+            if self.await_any_answer(workload, &nodes, &local_read).await? {
                 for node in silent.into_iter().filter(|_| needs_all) {
-                    self.await_any_answer(workload, &[node], &local).await?;
+                    self.await_any_answer(workload, &[node], &local_read).await?;
                 }
                 return Ok(());
             }
+            // The client cannot read a node's own copy, so fall back to an ordinary read of the same key.
             read.f = Function::Read;
         }
         if serving.is_empty() {
@@ -125,7 +127,8 @@ impl ReadinessPoller<'_, '_> {
         Ok(())
     }
 
-    /// Waits until one of `nodes` answers one of `reads`, or time runs out. False if local reads are not supported.
+    /// Polls until one of `nodes` answers one of `reads`, or time runs out. Returns false only if the client does not
+    /// support reads of a node's own copy.
     async fn await_any_answer(
         &mut self,
         workload: &dyn Workload,

@@ -1,5 +1,5 @@
-//! Records the Antithesis SDK assertions that nodes and clients have reported. Assertions about coverage, such as
-//! `sometimes`, become *marks*: named hit counts that show which situations the run has reached.
+//! Records the assertions that nodes and clients have reported through the SDK of the Antithesis test platform. Those
+//! about coverage, such as `sometimes`, become *marks*: named hit counts that show what the run has reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,30 +27,29 @@ pub(crate) fn record(
         recorder.record_note(&summary_note(source, assertions))?;
         all.merge(assertions.clone());
     }
-    unevaluated_gaps(nodes, &client_assertions, &all)
-        .into_iter()
-        .try_for_each(|gap| recorder.record_gap(gap))?;
+    let gaps = unevaluated_gaps(nodes, &client_assertions, &all);
+    gaps.into_iter().try_for_each(|gap| recorder.record_gap(gap))?;
     let marks = all.iter().filter(|(_, assertion)| assertion.is_coverage).map(|(message, it)| {
         (message.to_owned(), Hits { about: "an Antithesis assertion".to_owned(), hits: it.passes })
     });
     Ok(marks.collect())
 }
 
-/// Returns the *gaps* (untested claims) for unevaluated assertions. `all` merges `nodes` and `clients`.
+/// Returns a *gap* (a record of something that the run did not test) for assertions that were never evaluated.
 ///
-/// Each `always` assertion of a client must be evaluated, or the verdict is Unknown. A server declares the assertions
-/// of its whole code, which no single run reaches, so for a node it suffices that one of them was evaluated.
+/// The verdict is Unknown unless clients evaluate all their `always` assertions, and each node at least one of its own.
+/// A server declares assertions for all of its code, which no single run reaches, so the rest are only listed.
 fn unevaluated_gaps(
     nodes: &BTreeMap<String, Assertions>,
     clients: &[Assertions],
-    all: &Assertions,
+    merged: &Assertions,
 ) -> Vec<Gap> {
     fn required(assertions: &Assertions) -> BTreeSet<&str> {
         let required = assertions.iter().filter(|(_, assertion)| assertion.must_be_evaluated);
         required.map(|(message, _)| message).collect()
     }
     let list = |messages: &BTreeSet<&str>| messages.iter().map(|it| format!("{it:?}")).join(", ");
-    let unevaluated = all.iter().filter(|(_, it)| {
+    let unevaluated = merged.iter().filter(|(_, it)| {
         (it.must_be_evaluated || it.is_coverage) && it.passes == 0 && it.violation.is_none()
     });
     let unevaluated: BTreeSet<&str> = unevaluated.map(|(message, _)| message).collect();
@@ -78,7 +77,7 @@ fn unevaluated_gaps(
     gaps
 }
 
-/// Returns the history note with the number of passed assertions of `node`, and its failed assertions.
+/// Returns the history event that counts the passed assertions of `node`, and lists its failed ones.
 pub fn summary_note(node: &str, assertions: &Assertions) -> notes::Assertions {
     let passed = assertions.iter().filter(|(_, it)| !it.is_coverage && it.passes > 0).count();
     let failed = assertions
@@ -93,7 +92,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns `always` assertions that have passed so many times.
+    /// Returns `always` assertions from pairs of a message and its number of passes.
     fn always(passes: &[(&str, u64)]) -> Assertions {
         let entry = |(message, passes): &(&str, u64)| {
             let fields = serde_json::json!({ "is_coverage": false, "must_be_evaluated": true, "passes": passes });
@@ -114,11 +113,8 @@ mod tests {
         ] {
             let mut all = always(node);
             all.merge(always(client));
-            let gaps = unevaluated_gaps(
-                &[("n1".to_owned(), always(node))].into(),
-                &[always(client)],
-                &all,
-            );
+            let nodes = BTreeMap::from([("n1".to_owned(), always(node))]);
+            let gaps = unevaluated_gaps(&nodes, &[always(client)], &all);
             assert_eq!(gaps.iter().map(Gap::kind).collect_vec(), expected, "{gaps:?}");
         }
     }

@@ -1,4 +1,5 @@
-//! Times the waits for the cluster to become available after the faults. All waits share `timeouts.recovery`.
+//! After the faults, the harness waits several times for the cluster to serve again. These waits share one time limit,
+//! the suite's `timeouts.recovery`, and this module tracks how much of it is left.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -10,8 +11,8 @@ use tokio::time::{Instant, sleep};
 use crate::lock;
 use crate::supervisor::{StallAllowance, Supervisor};
 
-const PAUSE_MIN: Duration = Duration::from_millis(10);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+const BACKOFF_MAX: Duration = Duration::from_millis(500);
 /// The user is told about a wait once it has lasted this long.
 const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
 
@@ -20,11 +21,11 @@ pub(crate) struct RecoveryTimer {
     start: Instant,
     /// The highest latency of a first successful reply from a recovering node.
     pub(crate) slowest_answer: Duration,
-    /// Extends the deadline by the time for which nodes waited for a CPU. All retry loops share it, like the timeout.
+    /// Grants extra time if an overloaded machine kept the nodes waiting for a CPU. All retry loops share it.
     allowance: Arc<Mutex<StallAllowance>>,
 }
 
-/// The state of one loop that waits for the cluster to recover.
+/// One retry loop that waits for the cluster to recover. Its deadline is the `time_left` when the loop began.
 pub(crate) struct Retries {
     start: Instant,
     deadline: Instant,
@@ -35,15 +36,15 @@ pub(crate) struct Retries {
 impl RecoveryTimer {
     pub(crate) fn start(supervisor: &Supervisor<'_>) -> RecoveryTimer {
         let timeout = supervisor.run.plan.suite.recovery_timeout();
-        let credit = Arc::new(Mutex::new(StallAllowance::start(timeout, &supervisor.cluster)));
-        RecoveryTimer { start: Instant::now(), slowest_answer: Duration::ZERO, allowance: credit }
+        let allowance = Arc::new(Mutex::new(StallAllowance::start(timeout, &supervisor.cluster)));
+        RecoveryTimer { start: Instant::now(), slowest_answer: Duration::ZERO, allowance }
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
         self.start.elapsed()
     }
 
-    /// Gives the cluster all of `timeouts.recovery` again, after the harness itself has partitioned nodes to read them.
+    /// Resets the timer. The final reads may partition nodes to read each one alone, and the cluster must recover anew.
     pub(crate) fn restart(&mut self) {
         self.start = Instant::now();
     }
@@ -57,14 +58,13 @@ impl RecoveryTimer {
         self.slowest_answer = self.slowest_answer.max(latency);
     }
 
-    /// Returns the time limit for a wait that begins now: the rest of `timeouts.recovery`, which counts from the end of
-    /// the planned phases. Earlier waits may have used it up, so each wait gets at least a tenth of it.
+    /// Returns the time limit for a wait that begins now: the unused part of `timeouts.recovery`. Earlier waits may
+    /// have used all of it, so each wait gets at least a tenth of the timeout.
     pub(crate) fn time_left(&self, suite: &Suite) -> Duration {
         let timeout = suite.recovery_timeout();
         timeout.saturating_sub(self.elapsed()).max(timeout / 10)
     }
 
-    /// Starts a retry loop whose deadline is `time_left` from now.
     pub(crate) fn retries(&self, supervisor: &Supervisor<'_>) -> Retries {
         let start = Instant::now();
         let deadline = start + self.time_left(&supervisor.run.plan.suite);
@@ -95,7 +95,7 @@ impl Retries {
             ));
         }
         supervisor.poll_failovers().await?;
-        sleep((waited / 2).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+        sleep((waited / 2).clamp(BACKOFF_MIN, BACKOFF_MAX)).await;
         Ok(true)
     }
 }

@@ -1,6 +1,6 @@
-//! Checks a server on the files that a crash has left: start, read, write, restart and read again. `Steps` selects how
-//! much of that sequence runs. The steps only add operations and notes (the harness's own events) to the history. The
-//! normal checkers derive the findings from it, so a saved crash state gets the same verdict when it is rechecked.
+//! Checks a server on a *crash state*, the files that a crash has left: start, read, write, restart and read again.
+//! `Steps` selects how much of that runs. The steps only add operations and *notes* (the harness's own events) to the
+//! history, from which the normal checkers derive the verdict. So a saved crash state can be rechecked.
 
 use std::time::{Duration, Instant};
 
@@ -25,7 +25,6 @@ const UPDATES_PER_WORKLOAD: usize = 2;
 const DRAWS_MAX: usize = 1_000;
 const LOG_LINES: usize = 20;
 
-/// Separates several failures in a one-line summary.
 const SEPARATOR: &str = Symptom::SEPARATOR;
 
 /// Why a check ended early because of the server. Any other error type means a failure of the harness.
@@ -38,17 +37,17 @@ pub(super) enum CheckStopped {
     TimedOut(String),
     #[error("the data is wrong")]
     WrongData,
-    /// A longer timeout might have let the server redeliver.
+    /// Data is missing, but a queue might still have redelivered it with a longer timeout.
     #[error("data is still missing")]
     MissingData,
 }
 
 impl Server {
-    /// Carries out `steps` on a stopped server, which may be running afterwards.
+    /// Carries out `steps` on the stopped server, and may leave it running. Returns what went wrong, or `None`.
     pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
         self.session.record_note(&CrashState { corrupted: steps == Steps::ReadCorrupted });
         let suite = &self.plan.suite;
-        let timeouts = suite.workloads.iter().map(|load| load.timeout);
+        let timeouts = suite.workloads.iter().map(|workload| workload.timeout);
         let longest = timeouts.fold(suite.connect_timeout(), Duration::max);
         self.session.timeout = self.timeout.unwrap_or(longest.max(suite.recovery_timeout() / 4));
         let (result, prefix) = match (self.verify_first_start(steps).await, steps) {
@@ -59,13 +58,12 @@ impl Server {
         };
         let early_stop = result.err().map(anyhow::Error::downcast).transpose()?;
         let outcome = self.conclude(early_stop.as_ref(), prefix)?;
-        // A partial check may leave a checker too little to decide, so ignore its unknown verdicts.
-        Ok(outcome.filter(|found| {
-            steps == Steps::All || !matches!(found.kind, SymptomKind::Undecided(_))
-        }))
+        // If only some steps ran, a checker may have too few operations to decide, so ignore unknown verdicts.
+        let is_undecided = |found: &Symptom| matches!(found.kind, SymptomKind::Undecided(_));
+        Ok(outcome.filter(|found| steps == Steps::All || !is_undecided(found)))
     }
 
-    /// Notes in the history how the check ended, runs the checkers, and returns the symptom, if there is one.
+    /// Records how the check ended, runs the checkers, and returns the *symptom*: the kind and summary of a failure.
     fn conclude(&mut self, early_stop: Option<&CheckStopped>, prefix: &str) -> Result<Outcome> {
         match early_stop {
             None => self.session.record_note(&CrashRecovery { error: None }),
@@ -79,18 +77,17 @@ impl Server {
             }
         }
         let history = self.update_findings()?;
-        let prefixed =
-            |found: Symptom| Symptom { summary: prefix.to_owned() + &found.summary, ..found };
+        let prefixed = |it: Symptom| Symptom { summary: prefix.to_owned() + &it.summary, ..it };
         let has_timed_out = matches!(early_stop, Some(CheckStopped::TimedOut(_)));
         let failure = symptom::server_failure(&history, &self.findings);
         if let Some(mut wrong) = symptom::wrong_data(&self.findings) {
             if matches!(early_stop, Some(CheckStopped::MissingData)) {
                 wrong.kind = SymptomKind::Timeout;
             }
-            // Omit a timeout: with wrong data, the check is not repeated with the full timeout to confirm it.
-            if let Some(failure) =
-                failure.filter(|found| found.kind == SymptomKind::Violation && !has_timed_out)
-            {
+            // Also report a server failure, unless it is a timeout. The first check may use a shortened timeout, and
+            // with wrong data it is not repeated with the full one, so that timeout would be unconfirmed.
+            let definite = failure.filter(|it| it.kind == SymptomKind::Violation && !has_timed_out);
+            if let Some(failure) = definite {
                 wrong.summary.extend([SEPARATOR, &failure.summary]);
             }
             return Ok(Some(prefixed(wrong)));
@@ -104,7 +101,7 @@ impl Server {
         Ok(Some(Symptom { detail: self.log_tail(), ..failure }))
     }
 
-    /// Checks the history so far, and returns it.
+    /// Runs the checkers on the history so far, stores their results in `findings`, and returns the history.
     fn update_findings(&mut self) -> Result<History> {
         let history = self.session.history()?;
         let file = self.directory.path().join("checked.jsonl");
@@ -119,23 +116,25 @@ impl Server {
     async fn verify_first_start(&mut self, steps: Steps) -> Result<()> {
         self.start().await?;
         if self.events_before_crash <= 2 * self.setup_operations().len() {
-            // The crash may have interrupted the setup, so repeat it. That may fail if it had completed.
+            // Each operation has two events, so the crash may have interrupted the setup. Repeat it, and ignore an
+            // error, which is expected if the setup had completed.
             let _ = self.cluster.set_up_again().await;
             self.set_up_workloads().await?;
         }
         self.read_all(steps).await?;
         if steps == Steps::All {
-            // An update could overwrite the trace of a lost write.
+            // Check before writing, because an update could overwrite the evidence of a lost write.
             self.update_findings()?;
             ensure!(symptom::wrong_data(&self.findings).is_none(), CheckStopped::WrongData);
         }
         if steps == Steps::RecoverAndWrite {
+            // Flush the recording of file operations, so that it separates the recovery from the writes below.
             self.mounted_disk()?.current_crash_point()?;
         }
         if matches!(steps, Steps::All | Steps::RecoverAndWrite) {
             self.session.leave_final_reads();
-            for load in 0..self.session.workloads.len() {
-                self.send_updates(load).await?;
+            for workload_index in 0..self.session.workloads.len() {
+                self.send_updates(workload_index).await?;
             }
         }
         self.require_no_crash()

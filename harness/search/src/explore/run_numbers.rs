@@ -1,6 +1,6 @@
-//! Tracks which run numbers an exploration has used. A run's number seeds its random plan, so none may be used twice.
-//! Numbers are assigned round-robin to the shards (parallel processes). Shards differ in speed, so the used numbers
-//! have holes, which are filled first when the merged exploration is resumed.
+//! Tracks which run numbers `schism explore` has used. A run's number seeds its random plan, so none may be used twice.
+//! Numbers are dealt round-robin to *shards* (parallel processes), which differ in speed: two shards may use 1, 3, 5
+//! and 2. When their merged state is resumed, such holes (here 4) are filled first.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub(super) struct RunNumbers {
     /// All numbers up to and including this one are used.
     drawn: u64,
-    /// The used numbers above `drawn`.
+    /// The used numbers above `drawn`, which follow a hole.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) ahead: BTreeSet<u64>,
 }
@@ -22,13 +22,14 @@ impl RunNumbers {
         RunNumbers { drawn: first.wrapping_sub(1), ahead: BTreeSet::new() }
     }
 
-    /// Takes the lowest free number of `shard`.
+    /// Marks the lowest unused number that belongs to `shard` as used, and returns it.
     pub(super) fn take(&mut self, shard: Shard) -> u64 {
         let mut number = self.drawn.wrapping_add(1);
+        // `has_run` tells whether an index, counted from 0, belongs to the shard. Run numbers count from 1.
         while !shard.has_run(number.wrapping_sub(1)) || !self.ahead.insert(number) {
             number = number.wrapping_add(1);
         }
-        self.advance();
+        self.absorb_contiguous();
         number
     }
 
@@ -36,10 +37,10 @@ impl RunNumbers {
         self.drawn = self.drawn.max(other.drawn);
         self.ahead.extend(&other.ahead);
         self.ahead = self.ahead.split_off(&self.drawn.saturating_add(1));
-        self.advance();
+        self.absorb_contiguous();
     }
 
-    fn advance(&mut self) {
+    fn absorb_contiguous(&mut self) {
         while self.ahead.remove(&self.drawn.wrapping_add(1)) {
             self.drawn = self.drawn.wrapping_add(1);
         }

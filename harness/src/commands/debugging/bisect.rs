@@ -69,7 +69,7 @@ pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
 }
 
 fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    // `what` names a plan or a suite.
+    // The argument is a plan (a saved run with all its random choices) if it parses as one, and otherwise a suite.
     let document = match read_plan(arguments.what.as_ref()) {
         Ok(_) if arguments.execution.seeds.is_some() => {
             bail_usage!("a plan has its own seed: use --times, not --seeds");
@@ -92,23 +92,23 @@ fn search(
 ) -> Result<u8, Failure> {
     let BisectArguments { good, between, bad, execution, times, .. } = arguments;
     let builds: Vec<_> = chain!([good], between, [bad]).collect();
-    let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
+    let (executor, bad_index) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
     let seeds = execution.seeds.unwrap_or(Seeds::single(arguments.seed));
-    let runs = arguments.runs.clone().unwrap_or_else(|| default_runs_dir().join("bisect"));
+    let runs_dir = arguments.runs.clone().unwrap_or_else(|| default_runs_dir().join("bisect"));
     let keeps_runs = arguments.runs.is_some() || arguments.result.results.is_some();
-    let kept_dir = keeps_runs.then_some(reporter.create_output_dir(&runs)?);
+    let kept_dir = keeps_runs.then_some(reporter.create_output_dir(&runs_dir)?);
     let test_build = |index: usize| {
         let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
-        let dir =
-            kept_dir.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
-        let build =
+        let parent = kept_dir.as_deref().unwrap_or(scratch.path());
+        let dir = parent.join(format!("build-{}", index + 1));
+        let with_build =
             subject.with_build(builds[index], dir.join("build.yaml")).map_err(Failure::usage)?;
-        let result = BuildResult::run_build(&build, seeds, *times, &executor, &dir)
+        let result = BuildResult::run_build(&with_build, seeds, *times, &executor, &dir)
             .map_err(Failure::harness)?;
         print_error(&format!("{}: {result}", builds[index].display()));
         Ok(result)
     };
-    for (index, expected) in [(0, Verdict::Valid), (last, Verdict::Invalid)] {
+    for (index, expected) in [(0, Verdict::Valid), (bad_index, Verdict::Invalid)] {
         let (result, build) = (test_build(index)?, builds[index].display());
         match result.verdict() {
             verdict if verdict == expected => {}
@@ -126,7 +126,7 @@ fn search(
         }
     }
     let candidates =
-        &builds[first_bad(last, |index| test_build(index).map(|result| result.verdict()))?];
+        &builds[first_bad(bad_index, |index| test_build(index).map(|result| result.verdict()))?];
     let answer = if let [first] = candidates {
         format!("{} is the first bad build", first.display())
     } else {
@@ -134,8 +134,10 @@ fn search(
         let names = itertools::join(candidates.iter().map(|build| build.display()), "\n  ");
         format!("{head}\n  {names}")
     };
+    // With several candidates the verdict is unknown (exit code 2); with one it is valid (exit code 0).
     let ambiguity = (candidates.len() > 1).then(|| checker::Reason::NotExercised.because(&answer));
-    let verdict = Verdict::of(false, ambiguity.as_slice());
+    let verdict = Verdict::of(/* is_violated */ false, ambiguity.as_slice());
+    // The *scope* lists what the runs have and have not checked.
     let scope = executor.scope();
     print_error(scope.text(style()).trim_end());
     let case = reporter.new_case(&arguments.what, "first bad build", verdict);

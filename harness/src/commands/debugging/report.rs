@@ -38,13 +38,13 @@ pub(crate) struct ReportArguments {
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     let work = arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
         if arguments.snapshot.is_given() {
+            // Hold back the output: it is printed only if the findings differ from the `--snapshot` file.
             buffer_stdout();
         }
-        let recorded = RecordedRun::open(
-            &arguments.directory,
-            UnpackLocation::KeepUnder(&default_runs_dir()),
-        )?;
-        // Registers the run's secrets, so that the new reports mask them too.
+        let runs_dir = default_runs_dir();
+        let recorded =
+            RecordedRun::open(&arguments.directory, UnpackLocation::KeepUnder(&runs_dir))?;
+        // Tell the masking code this run's secrets, such as passwords, so that the new reports hide them too.
         let scanner = recorded.register_secrets()?;
         let verdict = match recorded.findings_without_history() {
             Some(findings) => report_findings(&recorded, &findings, reporter),
@@ -62,6 +62,7 @@ fn report_history(
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
     let directory = recorded.directory()?;
+    // A secret is *forgotten* if the run knew its value but this process does not, so it could not be masked.
     if let Some(name) = scanner.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
         bail_usage!(
             "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
@@ -91,7 +92,7 @@ fn report_history(
     let summary =
         write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
     print_verdict(&summary, &findings, &directory, arguments.checkers.verbose)?;
-    // A `schism up` session without a workload is decided by the user's test command, whose result is in the status.
+    // `schism up` can run a command of the user's. Without a workload, that command's status decides the verdict.
     Ok(match reporter.add_run(directory.path(), &source) {
         Some(Status::Passed) => Verdict::Valid,
         Some(Status::Invalid) => Verdict::Invalid,

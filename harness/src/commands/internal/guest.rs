@@ -1,4 +1,5 @@
-//! `schism guest`: runs a plan's cluster inside the QEMU virtual machine that `--record` starts for exact replay.
+//! The internal command `schism guest`. To make a run exactly replayable, `--record` starts a QEMU virtual machine (the
+//! *guest*), which executes this command to carry out the run's plan.
 
 use batch::recording::run_in_guest;
 use clap::Args;
@@ -15,9 +16,9 @@ pub(crate) struct GuestArguments {
 }
 
 pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
-    let directory = vm::guest::enter().map_err(Failure::usage)?;
-    let plan = read_plan(&directory.plan())?;
+    let run_directory = vm::guest::enter().map_err(Failure::usage)?;
+    let plan = read_plan(&run_directory.plan())?;
     plan::references::require_secrets(&plan.suite).map_err(Failure::usage)?;
     let network_mode = if arguments.relays { NetworkMode::Relays } else { NetworkMode::Namespaces };
-    run_in_guest(&plan, &directory, network_mode).map(|()| 0).map_err(Failure::harness)
+    run_in_guest(&plan, &run_directory, network_mode).map(|()| 0).map_err(Failure::harness)
 }

@@ -50,7 +50,7 @@ impl ControlClient {
         self.receive(&self.send(request)?)
     }
 
-    /// Sends `request`, and returns the connection for the reply, which arrives only once the cluster is ready.
+    /// Sends `request`, and returns the connection for the reply. A starting cluster replies once ready.
     pub(super) fn send(&self, request: &ControlRequest) -> Result<UnixStream, Failure> {
         let request = serde_json::to_string(request).map_err(Failure::harness)?;
         let sent = self.sockets.connect(&self.name).and_then(|mut stream| {
@@ -71,7 +71,7 @@ impl ControlClient {
         })
     }
 
-    /// Receives the reply to [`ControlRequest::Attach`]: the addresses and network with which to reach the nodes.
+    /// Receives the reply to [`ControlRequest::Attach`], which tells a process the nodes' addresses and network.
     pub(super) fn receive_attachment(
         &self,
         stream: &UnixStream,

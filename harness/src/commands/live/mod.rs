@@ -1,4 +1,4 @@
-//! `schism up`, `ctl` and `exec`: a cluster that stays up while the user injects its faults.
+//! Interactive use: `schism up` starts a cluster, `ctl` injects faults into it, and `exec` runs commands beside it.
 
 mod attach;
 mod client;

@@ -1,5 +1,5 @@
-//! `schism explore`: coverage-guided fuzzing with random clusters, workloads and faults. An *exploration* keeps its
-//! state in a locked directory, so that it can be resumed, or split into shards for parallel CI jobs.
+//! `schism explore`: coverage-guided fuzzing with random clusters, workloads and faults. An *exploration* (one such
+//! search) keeps its state in a locked directory, so it can be resumed, or split into *shards* for parallel CI jobs.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ use crate::output::{
     Reporter, ResultOptions, exit_code, print_error, print_text, program_name, style,
 };
 
-/// The range of `--nodes`. It stays below `NODES_MAX`, because a generated cluster may get one spare node.
+/// The range of `--nodes`. It stays below `NODES_MAX`, because a generated cluster may get one node that joins later.
 const NODE_COUNTS: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
 
 const DEFAULT_RUNS: &str = "runs/explore";
@@ -93,9 +93,10 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
 fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(arguments.bug.is_some())?;
     let (dir, _lock, mut state) = open_exploration(arguments, reporter)?;
-    let invocation = state.begin_invocation(arguments.execution.seeds);
-    reporter.recorder.set_exploration(invocation).map_err(Failure::harness)?;
-    let page = dir.join("report.html");
+    // Record which part of the exploration this process runs, for `schism merge`.
+    let shard_record = state.begin_invocation(arguments.execution.seeds);
+    reporter.recorder.set_exploration(shard_record).map_err(Failure::harness)?;
+    let report_path = dir.join("report.html");
     let executor = arguments.execution.executor(arguments.network_mode)?;
     let explorer = Explorer {
         directory: dir,
@@ -106,18 +107,18 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         show_progress: print_error,
     };
     let (name, seed) = (&state.results.name, state.results.seed);
-    print_error(&format!("explore {name}\nseed    {seed}\npage    {}", page.display()));
-    let result = explorer.execute(&mut state, draw_suite);
+    print_error(&format!("explore {name}\nseed    {seed}\npage    {}", report_path.display()));
+    let outcome = explorer.execute(&mut state, draw_suite);
     let results = state.results;
     results.cases(&explorer.directory).into_iter().for_each(|case| reporter.add(case));
     print_text(&format!(
         "\n{}{}\nReport  {}\nResume  {}",
         results.scope.text(style()),
         results.text(style()),
-        page.display(),
+        report_path.display(),
         results.resume
     ))?;
-    match result {
+    match outcome {
         Err(error) if results.bugs.is_empty() => return Err(Failure::harness(error)),
         Err(error) => print_error(&format!("stopped early: {error:#}")),
         Ok(()) => {}

@@ -1,5 +1,5 @@
 //! `--snapshot`: golden-file testing. The command passes if its findings (checker results) match the file, even if they
-//! include violations. Nothing is compared or updated after an error, a signal, or a live run with an unknown verdict.
+//! include violations. Nothing is compared or updated after an error, a signal, or a new run with an unknown verdict.
 
 mod directory;
 mod file;
@@ -46,7 +46,7 @@ struct SnapshotComparison {
     /// The diff between the snapshot and the findings.
     details: String,
     not_checked: Vec<String>,
-    /// A line for each waiver in use. It is set only after a match, which suppresses the normal output.
+    /// A line for each undecided check that the user has waived. Set only after a match, which hides the normal output.
     waived: Vec<String>,
     is_match: bool,
 }
@@ -59,7 +59,7 @@ impl SnapshotComparison {
         itertools::join([&result].into_iter().chain(&self.waived), "\n")
     }
 
-    /// Makes a failed `run` pass if the snapshot accepts it: as a known failure, or as `Passed` if it was unknown.
+    /// If the snapshot is accepted, makes `run` pass: an unknown run becomes `Passed`, and any other a known failure.
     fn apply_to(&self, run: &mut Run) {
         if self.verdict == Verdict::Valid && !run.status.is_success() {
             run.status = if run.status == Status::Unknown { Status::Passed } else { Status::Known };
@@ -95,26 +95,28 @@ impl SnapshotOptions {
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
         let file = SnapshotFile::open(path).map_err(Failure::usage)?;
-        let earlier = reporter.recorder.invocation.runs.len();
+        let earlier_run_count = reporter.recorder.invocation.runs.len();
         reporter.collected = Some(CollectedFindings::default());
-        let code = work(reporter);
+        let result = work(reporter);
         let collected = reporter.collected.take().unwrap_or_default();
-        let is_complete = code.as_ref().is_ok_and(|&code| {
+        let is_complete = result.as_ref().is_ok_and(|&code| {
             let is_undecided = collected.is_incomplete || code == exit_code(Verdict::Unknown);
             !(origin == FindingsOrigin::Live && is_undecided)
+                // Exit codes from `WRONG_USAGE` upwards are errors, not verdicts.
                 && code < WRONG_USAGE
                 && signal_count() == 0
         });
         let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
         let is_match = matches!(comparison, Some(Ok(SnapshotComparison { is_match: true, .. })));
         console::end_buffering(!is_match)?;
-        let code = code?;
+        let code = result?;
         let Some(comparison) = comparison.transpose()? else {
             print_error("note: the snapshot was not compared, because the result is incomplete");
             return Ok(if code == 0 { exit_code(Verdict::Unknown) } else { code });
         };
         print_error(&comparison.text());
-        let runs = reporter.recorder.invocation.runs.split_off(earlier);
+        // Report the runs of `work` again with their new status, and the comparison as one more test case.
+        let runs = reporter.recorder.invocation.runs.split_off(earlier_run_count);
         let suite = runs.first().map_or("", |run| &run.suite);
         let mut case =
             reporter.new_case(suite, &format!("snapshot {}", file.name), comparison.verdict);
@@ -137,9 +139,9 @@ impl SnapshotOptions {
         if collected.findings.is_empty() {
             bail_usage!("with these options, there are no findings for --snapshot");
         }
-        let default =
+        let default_form =
             if origin == FindingsOrigin::Live { SnapshotForm::Outline } else { SnapshotForm::Full };
-        let snapshot = collected.snapshot(self.snapshot_form.unwrap_or(default));
+        let snapshot = collected.snapshot(self.snapshot_form.unwrap_or(default_form));
         let diff = snapshot.diff(file.text.as_deref().unwrap_or_default());
         let outcome = match (&diff, &file.text) {
             (None, _) => "matches",
@@ -152,7 +154,7 @@ impl SnapshotOptions {
         };
         // Only a mismatch fails. Undecided checks do not make this unknown, because the snapshot expects them.
         let verdict = Verdict::of(diff.is_some() && !self.update_snapshot, &[]);
-        let is_match = diff.is_none();
+        let (is_match, is_accepted) = (diff.is_none(), verdict == Verdict::Valid);
         let lists_waivers = is_match && origin == FindingsOrigin::Recorded;
         let waivers = || results::gaps::waived(&Ruling::of_findings(&collected.findings).waived);
         Ok(SnapshotComparison {
@@ -161,11 +163,7 @@ impl SnapshotOptions {
             waived: if lists_waivers { waivers() } else { Vec::new() },
             is_match,
             details: diff.unwrap_or_default(),
-            not_checked: if verdict == Verdict::Valid {
-                collected.not_checked()
-            } else {
-                Vec::new()
-            },
+            not_checked: if is_accepted { collected.not_checked() } else { Vec::new() },
         })
     }
 }

@@ -1,5 +1,5 @@
-//! The checks that an agent makes before it runs a node on its remote host: no other run uses the host, the node's
-//! address is unambiguous, and its ports are free. Nothing on the host is changed until they pass.
+//! An *agent* is the process that the harness starts over SSH to run a node on a remote host. Before any change, it
+//! checks that no other run uses the host, that the node's address is known, and that its ports are free.
 
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
@@ -15,14 +15,14 @@ use crate::hosts::protocol::{Hello, Welcome};
 use crate::hosts::turn::try_lock;
 use crate::instance::schism_binary;
 
-/// How long the agent of an earlier run may take to end, and the interval between two attempts.
+/// How long to wait for the agent of an earlier run to end and release the host.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The result of passing the checks: the reply for the harness, and the reservation of the host.
 pub(super) struct Admitted {
     pub(super) welcome: Welcome,
-    /// Keeps other agents off the host.
+    /// A bound socket that serves as a lock: while it is open, no other agent can reserve the host.
     pub(super) _lock: UnixDatagram,
 }
 
@@ -68,18 +68,18 @@ fn parse_server_endpoint(ssh_connection: &str) -> (Option<Ipv4Addr>, Option<u16>
     (field(2).parse().ok(), field(3).parse().ok())
 }
 
-/// Picks the node's address among the host's `own`: the suite's, else the one that SSH connected to, else the only one.
+/// Picks one of the host's addresses: the `configured` one, else the one that SSH connected to, else the only one.
 fn choose_address(
-    given: Option<Ipv4Addr>,
+    configured: Option<Ipv4Addr>,
     ssh: Option<Ipv4Addr>,
     own: &[Ipv4Addr],
 ) -> Result<Ipv4Addr> {
     let own: Vec<Ipv4Addr> = own.iter().copied().filter(|ip| !ip.is_loopback()).unique().collect();
     let listed = own.iter().join(", ");
-    match (given, ssh.filter(|ip| own.contains(ip)), &own[..]) {
+    match (configured, ssh.filter(|ip| own.contains(ip)), &own[..]) {
         (_, _, []) => bail!("the host has no IPv4 address but loopback"),
-        (Some(given), ..) if !own.contains(&given) => {
-            bail!("`address` is {given}, but the host has only {listed}")
+        (Some(configured), ..) if !own.contains(&configured) => {
+            bail!("`address` is {configured}, but the host has only {listed}")
         }
         (Some(address), ..) | (None, Some(address), _) | (None, None, &[address]) => Ok(address),
         (None, None, _) => bail!("the host has the addresses {listed}; name one as its `address`"),
@@ -117,8 +117,8 @@ mod tests {
     fn an_address_is_guessed_only_where_there_is_no_choice() {
         let [a, b, other] = [1, 2, 3].map(|last| Ipv4Addr::new(10, 0, 0, last));
         let local = Ipv4Addr::LOCALHOST;
-        let chosen = |given, ssh, own: &[Ipv4Addr]| {
-            choose_address(given, ssh, own)
+        let chosen = |configured, ssh, own: &[Ipv4Addr]| {
+            choose_address(configured, ssh, own)
                 .map_or_else(|error| error.to_string(), |it| it.to_string())
         };
         assert_eq!(chosen(Some(b), Some(a), &[a, b]), "10.0.0.2");

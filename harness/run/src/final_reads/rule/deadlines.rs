@@ -1,10 +1,10 @@
-//! The deadlines of the final reads: when missing data becomes a violation ("is due"), and how long nodes may take to
-//! answer. All times are in nanoseconds, and instants count from the start of the run.
+//! The deadlines of the *final reads*, which read all data after the faults: when missing data becomes a violation, and
+//! how long nodes may take to answer. Times are in nanoseconds, and instants count from the start of the run.
 //!
-//! Deadlines run from the start of the final reads, or from the end of the latest isolation of the nodes or repair. A
-//! node that answers only later was still recovering, and may hold data that the others lack, so `quiesce` then runs
-//! from its first answer. Stall time, in which an overloaded machine kept the nodes from running, extends the
-//! deadlines, up to `EXTENSIONS_MAX` times their length. A stage is a workload's rounds of one kind of read.
+//! Reads are repeated in *rounds*; a *stage* is all rounds of one workload and one kind of read. Deadlines count from
+//! `start`. If a node first answers later, they count from that answer, because the node may hold data that the others
+//! lack. *Stall time*, in which an overloaded machine kept the nodes from running, extends each deadline by at most
+//! `EXTENSIONS_MAX` times its length.
 
 use std::time::Duration;
 
@@ -18,8 +18,8 @@ const EXTENSIONS_MAX: u64 = cpu_credit::EXTENSIONS_MAX as u64;
 const NANOS_PER_MS: u64 = 1_000_000;
 
 pub(super) struct Deadlines {
+    /// When the final reads began, or the harness last ended a repair or an isolation (a partition between all nodes).
     pub(super) start: u64,
-    /// The stall time since the final reads began.
     stall_time: u64,
     target_state: TargetState,
     /// How long an update may take to reach every replica.
@@ -30,11 +30,11 @@ pub(super) struct Deadlines {
     recovery: u64,
     /// How long a read may go unanswered, whatever the other deadlines are.
     pub(super) silence_timeout: u64,
-    /// The end of the suite's `background-work`. Rounds that pass before this time do not end a stage.
+    /// When the suite's `background-work`, such as compaction, is over. A stage goes on until then, even if it passes.
     pub(super) background_end: u64,
 }
 
-/// When data that a stage misses becomes a violation.
+/// Data that a stage still does not find at `deadline` is a violation.
 #[derive(Clone, Copy)]
 pub(super) struct StageDeadlines {
     pub(super) deadline: u64,
@@ -67,13 +67,15 @@ impl Deadlines {
         // After an unplanned crash the run is invalid anyway, so nodes get no time to recover.
         let may_recover = suite.expects_recovery() && !history.has_note::<Crash>();
         match facts.target {
-            // A single server on a crash state replicates nothing, and there are too many states to wait on each.
+            // One server started on the files of a simulated crash. It has no replicas to wait for, and many such
+            // restarts may be checked, so the waits are short.
             TargetState::Restarted => Deadlines {
                 quiesce: background,
                 redelivery: recovery,
                 silence_timeout: recovery,
                 ..base
             },
+            // The target has already had all of `quiesce` to converge, and failed.
             TargetState::Unsettled => Deadlines { quiesce: 0, background_end: start, ..base },
             _ if may_recover => Deadlines { recovery, ..base },
             _ => base,
@@ -90,9 +92,9 @@ impl Deadlines {
         Deadlines { recovery: if self.recovery == 0 { 0 } else { nanos(time) }, ..self }
     }
 
-    /// Returns the earliest time at which the `quiesce` period that ends at `due` may have begun.
-    pub(super) fn quiesce_start(&self, due: u64) -> u64 {
-        due.saturating_sub(self.quiesce + self.stall_time)
+    /// Returns the earliest time at which the `quiesce` period that ends at `deadline` may have begun.
+    pub(super) fn quiesce_start(&self, deadline: u64) -> u64 {
+        deadline.saturating_sub(self.quiesce + self.stall_time)
     }
 
     /// Returns until when nodes that were isolated at `began` may leave reads unanswered.
@@ -101,22 +103,23 @@ impl Deadlines {
         began + limit + self.stall_time.min(limit * EXTENSIONS_MAX)
     }
 
-    /// Returns a deadline so far after `time` that a round planned for `time` precedes it, even if it begins late.
+    /// Returns a deadline that a round planned for `time` cannot reach, even if it begins late. Data that such a round
+    /// does not find is therefore no violation.
     pub(super) fn unreachable_deadline(&self, time: u64) -> u64 {
         time + self.quiesce.max(self.silence_timeout).max(self.recovery)
     }
 
-    /// Returns the deadline for local reads, assuming that all nodes have answered from the start.
+    /// Returns the deadline for reads of each node's own copy, assuming that all nodes have answered from the start.
     pub(super) fn local_read_deadline(&self) -> StageDeadlines {
         self.for_stage(RoundKind::Local, Some(self.start))
     }
 
-    /// Returns the deadline for a stage of this `kind`, given since when all its nodes answer, if they do.
+    /// Returns the deadlines for a stage of this `kind`. `recovered_at` is the time since which all its nodes answer.
     pub(super) fn for_stage(&self, kind: RoundKind, recovered_at: Option<u64>) -> StageDeadlines {
         let wait = match (kind, self.target_state) {
-            // The target's report that it is idle says nothing about messages that await redelivery.
+            // A queue may still redeliver messages while the target reports that it is idle.
             (RoundKind::Drain, _) => self.redelivery,
-            // Nor does it cover the routing of client reads: a busy coordinator may still ask a fallback replica.
+            // Even on an idle target, a client's read may still be routed to a fallback replica that lacks data.
             (RoundKind::Ordinary, _) => self.quiesce,
             (_, TargetState::Idle) => 0,
             _ => self.quiesce,
@@ -124,13 +127,13 @@ impl Deadlines {
         if wait == 0 {
             return StageDeadlines { deadline: self.start, give_up_at: self.start };
         }
-        let planned = match recovered_at {
+        let unextended = match recovered_at {
             Some(time) => time.max(self.start) + wait,
             None => self.start + wait.max(self.recovery),
         };
         StageDeadlines {
-            deadline: planned + self.stall_time,
-            give_up_at: planned + wait * EXTENSIONS_MAX,
+            deadline: unextended + self.stall_time,
+            give_up_at: unextended + wait * EXTENSIONS_MAX,
         }
     }
 

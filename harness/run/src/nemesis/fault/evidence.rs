@@ -10,7 +10,7 @@ use checker::{FaultWindow, Note};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-/// Recorded instead of evidence if the node was not running.
+/// The value of a measurement that could not be taken, because the node was not running.
 pub const NOT_RUNNING: &str = "not running";
 
 /// The measurements of a fault. The default has none, and shows no effect.
@@ -21,10 +21,10 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// The name of the measurement which says what a node did on corrupted files.
+    /// The name of the measurement that says how a node reacted when it was started on corrupted files.
     pub const ON_CORRUPTED_DISK: &str = "on the corrupted disk";
 
-    /// Returns a measurement that proves that the fault took effect.
+    /// Returns evidence with one measurement, which proves that the fault took effect.
     pub fn effect(name: &str, value: impl Into<Value>) -> Evidence {
         Evidence { is_effective: true, ..Evidence::default() }.with(name, value)
     }
@@ -36,7 +36,7 @@ impl Evidence {
         self
     }
 
-    /// Adds the measurements and the effect of `later`, which win over those with the same name.
+    /// Adds the measurements of `later`, replacing those with the same name. The result shows an effect if either did.
     pub fn merge(&mut self, later: Evidence) {
         self.notes.extend(later.notes);
         self.is_effective |= later.is_effective;
@@ -47,7 +47,7 @@ impl Evidence {
         self.notes.insert(name.to_owned(), json!(value));
     }
 
-    /// Records a measurement of each node. For a single node, the value is recorded without its name.
+    /// Records a map from node names to values under `name`. If there is only one node, records just its value.
     pub fn note_each<T: Serialize>(&mut self, name: &str, by_node: &BTreeMap<String, T>) {
         let single = if by_node.len() == 1 { by_node.values().next() } else { None };
         self.notes.insert(name.to_owned(), single.map_or_else(|| json!(by_node), |it| json!(it)));
@@ -67,7 +67,7 @@ impl Evidence {
         self.is_effective = is_effective;
     }
 
-    /// Returns all measurements.
+    /// Returns all measurements, as JSON values by name.
     pub fn notes(&self) -> &Note {
         &self.notes
     }

@@ -1,5 +1,5 @@
-//! Implements the scenario step `await: convergence`. A background task checks that all nodes are healthy, that no
-//! shard has two leaders and, if no workload is writing, that the replicas are equal.
+//! Implements the step `await: convergence` of a scenario (a scripted sequence of faults). A background task checks
+//! that all nodes are healthy, that no shard has two leaders and, if no workload writes, that the replicas are equal.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,12 +18,11 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct ConvergenceQuery {
     task: JoinSet<Result<(), String>>,
-    /// Why the last check failed.
     pub(super) last_error: Option<String>,
 }
 
 impl ConvergenceQuery {
-    /// Returns whether the latest check has succeeded. If not, makes sure that another check is running.
+    /// Returns true if a check has just passed and no failover is in progress. Otherwise keeps a check running.
     pub(super) fn poll(&mut self, cx: &RoundContext<'_>) -> bool {
         if let Some(Ok(result)) = self.task.try_join_next() {
             self.last_error = result.err();
@@ -40,17 +39,18 @@ impl ConvergenceQuery {
     }
 }
 
-/// Returns why `nodes` have not converged, if so. A `NodeProbe` is a handle for querying one node.
+/// Fails with the reason if `nodes` have not converged. A `NodeProbe` is a handle for querying one node.
 async fn check(nodes: BTreeMap<String, NodeProbe>, compare_replicas: bool) -> Result<(), String> {
     tokio::time::sleep(POLL_INTERVAL).await;
     for (name, node) in &nodes {
-        let health = node.check_health(nodes.len() - 1, NODE_TIMEOUT).await;
+        let health = node.check_health(/* peer_count */ nodes.len() - 1, NODE_TIMEOUT).await;
         health.map_err(|error| format!("{name}: {error:#}"))?;
     }
     check_single_leaders(&nodes).await?;
     if !compare_replicas {
         return Ok(());
     }
+    // Compare the replicas under test without retrying, and then those of any database behind the tested service.
     quiesce(&nodes, Duration::ZERO, POLL_INTERVAL).await?;
     compare_dependencies(&nodes).await
 }
@@ -60,11 +60,12 @@ async fn check(nodes: BTreeMap<String, NodeProbe>, compare_replicas: bool) -> Re
 async fn check_single_leaders(nodes: &BTreeMap<String, NodeProbe>) -> Result<(), String> {
     let mut leaders = BTreeMap::new();
     for (name, probe) in nodes {
-        let knows_shards = match probe.node.group().ready_made {
+        // `ready_made` is set if the node's group runs one of schism's built-in targets, such as etcd.
+        let reports_shard = match probe.node.group().ready_made {
             Some(target) => target.can_query_role,
             None => !matches!(probe.target.info.protocol, None | Some(Protocol::Command(_))),
         };
-        if !knows_shards || !probe.target.supports(Capability::Leader) {
+        if !reports_shard || !probe.target.supports(Capability::Leader) {
             continue;
         }
         let role = probe.role(NODE_TIMEOUT).await.map_err(|error| format!("{name}: {error:#}"))?;

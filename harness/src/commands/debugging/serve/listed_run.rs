@@ -20,11 +20,12 @@ const FINDINGS: &str = "findings.json";
 const SUMMARY: &str = "summary.json";
 const TIMELINE: &str = "timeline.html";
 
-/// The run files that exist in a directory. Files that get parsed have their size and mtime, to detect changes.
+/// The known files that exist in a run directory. The server compares two of these values to see whether a run changed.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct RunFiles(BTreeMap<&'static str, Option<(u64, SystemTime)>>);
 
 impl RunFiles {
+    /// Adds `entry` if it is a known file. Size and mtime are kept only for the files whose contents the row shows.
     pub(super) fn add(&mut self, entry: &DirEntry) {
         let name = entry.file_name();
         if let Some(parsed) = [PLAN, FINDINGS, SUMMARY].into_iter().find(|file| name == *file) {
@@ -41,7 +42,7 @@ impl RunFiles {
     }
 }
 
-/// Reads the run in `directory`, whose path in the list is `name`. Returns `None` if there is no run.
+/// Reads the run in `directory`, which the list shows as `name`. Returns `None` if there is no run.
 pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<ListedRun> {
     let summary = files.has(SUMMARY).then(|| read_json::<Summary>(directory, SUMMARY));
     let mut run = match summary {
@@ -50,9 +51,9 @@ pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<Lis
         }
         // Other commands and programs write files called `summary.json`, too.
         _ if ![PLAN, HISTORY, FINDINGS].iter().any(|file| files.has(file)) => return None,
-        Some(Err(note)) => {
+        Some(Err(problem)) => {
             let mut run = read_unfinished(directory, name, files);
-            (run.state, run.notes) = (State::Corrupted, vec![note]);
+            (run.state, run.notes) = (State::Corrupted, vec![problem]);
             run
         }
         None => read_unfinished(directory, name, files),
@@ -61,13 +62,13 @@ pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<Lis
     Some(run)
 }
 
-/// Adds the anomalies from `findings.json` to `run`, and a note for each missing file.
+/// Adds the anomalies from `findings.json` (the checkers' results) to `run`, and a remark for each missing file.
 fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> ListedRun {
     // Most runs are valid, and their findings have nothing to show, so they are not parsed.
     if run.state != State::Checked(Verdict::Valid) && files.has(FINDINGS) {
         match read_json::<Vec<Finding>>(directory, FINDINGS) {
             Ok(findings) => add_findings(&mut run, &findings),
-            Err(note) => run.notes.push(note),
+            Err(problem) => run.notes.push(problem),
         }
     }
     let missing = [HISTORY, FINDINGS].into_iter().filter(|file| !files.has(file));
@@ -88,13 +89,10 @@ fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
     }
 }
 
-/// Describes a run that has no summary from its plan, whose mtime is the start of the run.
+/// Builds the row of a run without a usable summary from its plan. The plan's mtime tells when the run started.
 fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
-    let plan = files
-        .has(PLAN)
-        .then(|| read_plan_untyped(&directory.join(PLAN)))
-        .flatten()
-        .unwrap_or_default();
+    let plan = if files.has(PLAN) { read_plan_untyped(&directory.join(PLAN)) } else { None };
+    let plan = plan.unwrap_or_default();
     let plan_metadata = files.0.get(PLAN).copied().flatten();
     let mut run = ListedRun::unfinished(name);
     plan["suite"]["suite"].as_str().unwrap_or_default().clone_into(&mut run.suite);
@@ -109,7 +107,7 @@ pub(super) fn read_plan_untyped(path: &Path) -> Option<Value> {
     yaml::parse_within(decoding::read_text(path).ok()?.as_bytes(), plan::Plan::BYTES_MAX).ok()
 }
 
-/// Reads a JSON file. The error text is shown as a note in the run's row.
+/// Reads a JSON file. An error is returned as text, to be shown in the run's row.
 fn read_json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, String> {
     let bytes = decoding::read(directory.join(file)).map_err(|error| format!("{file}: {error}"))?;
     serde_json::from_slice(&bytes).map_err(|error| {

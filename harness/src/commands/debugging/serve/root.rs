@@ -10,7 +10,7 @@ use results::RunDirectory;
 pub(super) struct DocumentRoot {
     /// The path as given on the command line.
     pub(super) name: String,
-    /// The canonical path.
+    /// The absolute path, with all symbolic links resolved.
     pub(super) path: PathBuf,
 }
 

@@ -1,4 +1,4 @@
-//! `--pictures`: draws each counterexample as an SVG file.
+//! `schism check --pictures`: draws each counterexample (the operations that prove an anomaly) as an SVG file.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ use checker::{Finding, History};
 use itertools::Itertools as _;
 use store_cli::OutputGuard;
 
-/// Draws the counterexamples into `directory`, numbered from the earliest. Returns the number of files.
+/// Writes the pictures, numbered by time, and returns their count. `guard` refuses to overwrite other files.
 pub(super) fn draw(
     history: &History,
     findings: &[Finding],
