@@ -31,10 +31,10 @@ pub struct Axes {
     #[arg(short, long, value_delimiter = ',', value_parser = value_parser!(u8).range(1..))]
     w: Vec<u8>,
     /// Quorum type: strict, sloppy
-    #[arg(long, value_delimiter = ',', default_value = "strict", value_parser = named::<Quorum>)]
+    #[arg(long, value_delimiter = ',', default_value = "strict", value_parser = parse_variant::<Quorum>)]
     quorum: Vec<Quorum>,
     /// Conflict resolution: register, lww, siblings, consensus (only strict majorities)
-    #[arg(long, value_delimiter = ',', default_value = "register", value_parser = named::<Policy>)]
+    #[arg(long, value_delimiter = ',', default_value = "register", value_parser = parse_variant::<Policy>)]
     policy: Vec<Policy>,
     /// When a write is durable: always, never, or an interval such as 100ms
     #[arg(long, value_delimiter = ',', default_value = "always")]
@@ -43,7 +43,7 @@ pub struct Axes {
     #[arg(long, conflicts_with_all = ["n", "r", "w", "quorum", "policy", "sync"])]
     target: Option<String>,
     /// Clients of that server, such as etcd,etcd-serializable
-    #[arg(long, value_delimiter = ',', requires = "target", value_parser = named::<Protocol>)]
+    #[arg(long, value_delimiter = ',', requires = "target", value_parser = parse_variant::<Protocol>)]
     client: Vec<Protocol>,
     /// Nodes of the cluster [default: 5; with --target 3, for redis-cluster 6]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..))]

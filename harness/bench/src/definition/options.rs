@@ -54,7 +54,7 @@ pub struct Options {
     #[serde(deserialize_with = "deserialize_from_str::<_, Mix, _>")]
     pub(super) mix: Option<Mix>,
     /// How keys are chosen: uniform, zipfian, latest [default: zipfian; for mix d latest]
-    #[arg(long, value_parser = named::<KeyDistribution>)]
+    #[arg(long, value_parser = parse_variant::<KeyDistribution>)]
     pub(super) distribution: Option<KeyDistribution>,
     /// Records that are written before the first step [default: 10000]
     #[arg(long, value_name = "COUNT")]

@@ -1,4 +1,5 @@
-//! The options of `schism bench` that override a keyspace's replica count (N), quorums (R, W) and conflict policy.
+//! The options of `schism bench` that override the replica count (N), quorums (R, W) and conflict policy of a
+//! *keyspace*: the keys with one prefix in the bundled store, which share these settings.
 
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
@@ -12,7 +13,7 @@ use settings::{Keyspace, Level, Policy};
 #[command(next_help_heading = "Replication (overrides the keyspace of the bundled store)")]
 pub(super) struct Replication {
     /// Conflict resolution policy: register, lww, siblings or consensus
-    #[arg(long, value_parser = named::<Policy>)]
+    #[arg(long, value_parser = parse_variant::<Policy>)]
     policy: Option<Policy>,
     /// Replicas of each key; a smaller cluster grows to this size, and R and W default to a majority
     #[arg(short, long, value_name = "COUNT")]
@@ -26,7 +27,7 @@ pub(super) struct Replication {
 }
 
 impl Replication {
-    /// Applies the options to the keyspace `name` of `suite`. With `is_external`, the servers are already running.
+    /// Applies the options to the keyspace `name` of `suite`. Running servers (`is_external`) cannot be reconfigured.
     pub(super) fn apply(&self, suite: &mut Suite, name: &str, is_external: bool) -> Result<()> {
         if *self == Replication::default() {
             return Ok(());
@@ -37,6 +38,7 @@ impl Replication {
             "-n, -r, -w and --policy need the bundled store, not {}",
             cluster.target_name()
         );
+        // `--policy siblings` alone is allowed, because it only describes the keyspace that the servers already have.
         let only_siblings =
             Replication { policy: Some(Policy::Siblings), ..Replication::default() };
         if is_external && *self != only_siblings {
@@ -62,7 +64,7 @@ impl Replication {
             r: self.r.or(majority).unwrap_or(original.r),
             w: self.w.or(majority).unwrap_or(original.w),
             quorum: original.quorum,
-            // The remaining settings are valid only for their policy.
+            // The other settings depend on the policy, so they return to their defaults if the policy changes.
             ..if policy == original.policy { original.clone() } else { Keyspace::default() }
         }
     }

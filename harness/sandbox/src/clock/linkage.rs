@@ -55,8 +55,8 @@ mod tests {
 
     #[test]
     fn a_program_is_found_as_the_shell_finds_it() {
-        assert!(find(OsStr::new("sh")).unwrap().ends_with("sh"));
-        assert_eq!(find(OsStr::new("./sh")), Some("./sh".into()));
-        assert_eq!(find(OsStr::new("no-such-program")), None);
+        assert!(find_program(OsStr::new("sh")).unwrap().ends_with("sh"));
+        assert_eq!(find_program(OsStr::new("./sh")), Some("./sh".into()));
+        assert_eq!(find_program(OsStr::new("no-such-program")), None);
     }
 }

@@ -56,7 +56,7 @@ pub struct DynamoTable {
     #[arg(short, long, value_delimiter = ',')]
     w: Vec<Level>,
     /// Quorum type of the bundled store: strict, sloppy [default: both, if there are more nodes than N]
-    #[arg(long, value_delimiter = ',', value_parser = named::<Quorum>)]
+    #[arg(long, value_delimiter = ',', value_parser = parse_variant::<Quorum>)]
     quorum: Vec<Quorum>,
     /// Nodes under faults, an odd number [default: the suite's; 5 for the bundled store, or 7 for N=5; else N]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(3..=15))]

@@ -16,7 +16,7 @@ pub(crate) struct RunOptions {
     #[arg(value_name = "SUITE", default_value = "smoke")]
     pub(super) suites: Vec<String>,
     /// Random seed; generated if omitted, and always printed
-    #[arg(long, value_parser = one_seed, conflicts_with = "seeds")]
+    #[arg(long, value_parser = parse_seed, conflicts_with = "seeds")]
     pub(super) seed: Option<u64>,
     /// Directory for runs; each run gets a directory of its own below it
     #[arg(long, value_name = "DIR", default_value = "runs", conflicts_with = "results")]
