@@ -1,8 +1,8 @@
-//! A test harness for distributed systems: it runs a suite on a real cluster, injects faults, records a history
-//! and checks it.
+//! A test harness for distributed systems. It starts the cluster that a *suite* (a YAML file) describes, injects faults
+//! while clients send requests, records those in a *history*, and checks it. A *plan* fixes all random choices.
 //!
 //! ```text
-//! suite.yaml -parse-> Suite -resolve(seed)-> Plan -start-> Cluster + Nemesis + Workers -record-> History -> Findings
+//! suite.yaml -parse-> Suite -resolve(seed)-> Plan -start-> Cluster + faults + clients -record-> History -> Findings
 //! ```
 //!
 //! To test your own server from `cargo test`, start at [`api`].
@@ -17,5 +17,5 @@ mod commands;
 mod options;
 mod output;
 
-// Declared only for its features; see the manifest of the workspace.
+// Unused. Depending on it gives normal and test builds the same `once_cell` features, which avoids recompiling.
 use once_cell as _;

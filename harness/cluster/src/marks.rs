@@ -23,7 +23,7 @@ use crate::Cluster;
 use crate::http::get;
 use crate::tasks::JoinSet;
 
-/// The environment variable with the path of a node's marks file. Earlier releases would reject a command-line option.
+/// Tells a node the path of its marks file. It is no command-line option, which older store builds would reject.
 pub const VARIABLE: &str = "SCHISM_MARKS";
 pub(super) const FILE: &str = "marks";
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(1);
@@ -37,12 +37,12 @@ pub fn environment(node_dir: &Path) -> BTreeMap<String, String> {
 /// Scrapes the metrics of all nodes in the background.
 pub struct MetricScrapers {
     tasks: JoinSet<Vec<Counter>>,
-    /// Ends the tasks when it is dropped.
+    /// Nothing is ever sent on it. Dropping it tells each task to scrape once more and end.
     running: watch::Sender<()>,
 }
 
 impl MetricScrapers {
-    /// Starts a task for each node, if marks depend on metrics.
+    /// Starts a scraping task for each node, unless no mark is defined as a Prometheus counter.
     pub fn start(suite: &Suite, cluster: &Cluster) -> MetricScrapers {
         let sources = suite.cluster.target().info.coverage_marks.clone();
         let names = sources.values().filter_map(|source| match source {
@@ -104,9 +104,9 @@ impl Counter {
             let rest = line.strip_prefix(&self.name).filter(|rest| rest.starts_with([' ', '{']))?;
             rest.rsplit('}').next()?.split_whitespace().next()?.parse::<f64>().ok()
         });
-        let Some(now) = samples.sum1::<f64>().map(|sum| sum.ceil() as u64) else { return };
-        self.total += now.checked_sub(self.last).unwrap_or(now);
-        self.last = now;
+        let Some(value) = samples.sum1::<f64>().map(|sum| sum.ceil() as u64) else { return };
+        self.total += value.checked_sub(self.last).unwrap_or(value);
+        self.last = value;
     }
 }
 
@@ -115,24 +115,24 @@ pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Resul
     let target = suite.cluster.target();
     let node_dirs: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();
     let mut marks = Marks::new();
-    let (mut names, mut patterns) = (Vec::new(), Vec::new());
+    let (mut log_marks, mut patterns) = (Vec::new(), Vec::new());
     for (name, source) in target.info.coverage_marks.clone() {
         let hits = match &source {
             MarkSource::Log(pattern) => {
-                names.push(name.clone());
+                log_marks.push(name.clone());
                 patterns.push(Regex::new(pattern)?);
                 0
             }
-            MarkSource::Metric(name) => {
-                counters.iter().filter(|c| c.name == *name).map(|c| c.total).sum()
+            MarkSource::Metric(metric) => {
+                counters.iter().filter(|c| c.name == *metric).map(|c| c.total).sum()
             }
         };
         marks.insert(name, Hits { about: source.to_string(), hits });
     }
-    // A spare node that never ran has no files.
+    // Missing files are skipped, because a node that was to join the cluster later may never have started.
     for node_dir in &node_dirs {
         let Some(search) = Search::run(&node_dir.join(LOG), &patterns, 0)? else { continue };
-        for (name, matches) in names.iter().zip(search.matches) {
+        for (name, matches) in log_marks.iter().zip(search.matches) {
             marks.entry(name.clone()).and_modify(|mark| mark.hits += matches.count);
         }
     }

@@ -1,7 +1,7 @@
 //! The `command` fault: runs an operator's command against nodes, such as a compaction or a step-down.
 //!
 //! It runs up to three commands for each node: `run`, then `evidence` to confirm the effect, and `undo` at the end.
-//! They run in background tasks and do not reserve their nodes, so other faults can interrupt them.
+//! They run in background tasks, and other faults may hit the same nodes meanwhile, for example by killing one.
 
 use std::collections::BTreeMap;
 use std::slice::from_ref;
@@ -25,10 +25,10 @@ const OUTPUT_CHARS: usize = 300;
 fault_options! {
     /// Parameters of an operator's command.
     pub struct CommandSpec {
-        /// Must exit with 0 within `lasting` plus `timeouts.command`.
+        /// Command that must exit 0 within `lasting` plus `timeouts.command`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         run: Vec<String>,
-        /// Or the name of one of the target's `actions`, or `any`.
+        /// Instead of `run`: one of the target's `actions`, or `any`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         action: Option<String>,
         /// Runs after `run`, and must exit with 0 for the fault to count, unless the node exits under `may-exit`;
@@ -44,13 +44,13 @@ fault_options! {
     }
 }
 
-/// One planned injection (an *act*). The templates in its commands are rendered when the fault begins.
+/// One planned injection (an *act*). Templates such as `{{ip}}` in its commands are filled in when the fault begins.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CommandAct {
     nodes: Vec<String>,
     run: Vec<String>,
-    /// How much longer than `timeouts.command` the command `run` may take.
+    /// The fault's `lasting`, which is added to `timeouts.command` to give the timeout of `run`.
     #[serde(default, with = "duration")]
     extra_time: Duration,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

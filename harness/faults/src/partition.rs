@@ -20,15 +20,15 @@ fault_options! {
         /// A shape is chosen at random each time, as are the nodes on each side or the isolated data centre.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub shapes: Vec<Shape>,
-        /// Or a fixed split: groups that cannot reach each other.
+        /// Instead of `shapes`: groups that cannot reach each other.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[serde(deserialize_with = "selector::lists")]
         #[schemars(with = "Vec<Selectors>")]
         pub groups: Vec<Vec<String>>,
-        /// Or isolate each replica of this key, according to the initial membership.
+        /// Instead of `shapes`: isolate each replica of this key, by the initial membership.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub primaries_of: Option<String>,
-        /// Only the packets that the chosen nodes, the first group or the smaller side receive or send; default: both.
+        /// Drop only inbound or outbound packets of the chosen nodes, first group or smaller side; default: both.
         #[serde(default, skip_serializing_if = "Direction::is_both")]
         pub direction: Direction,
     }
@@ -42,8 +42,8 @@ impl PartitionSpec {
     }
 }
 
-/// Isolates nodes one after another during the first third of `lasting`, and reconnects them in
-/// another order during the last third.
+/// Isolates a random majority of `nodes` one by one in the first third of `lasting`, and reconnects them in random
+/// order in the last third.
 fn swizzle(
     nodes: &[String],
     all: &[String],
@@ -62,7 +62,7 @@ fn swizzle(
     acts.collect()
 }
 
-/// An active partition. Its act (planned injection) is a grudge, as in Jepsen: the set of blocked links.
+/// An active partition. Its planned injection (its *act*) is a `Grudge`, Jepsen's term for a set of blocked links.
 pub struct Partition {
     grudge: Grudge,
     /// The number of dropped packets on each link when the partition began.
@@ -143,15 +143,15 @@ impl Fault for Partition {
     }
 
     fn describe_options(spec: &PartitionSpec) -> OptionsInfo {
-        // The shape `datacentre` isolates fixed nodes, even while none of them is a member.
+        // Every shape chooses random nodes except `datacentre`, whose nodes the suite's topology fixes.
         let has_random_shape = spec.shapes.iter().any(|shape| *shape != Shape::Datacentre);
-        let is_halves = spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty();
+        let splits_in_halves = spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty();
         OptionsInfo {
             leader_is_sole_target: spec.shapes.contains(&Shape::Swizzle)
                 || !spec.selection().may_add_nodes_to_leader(),
             targets_random_nodes: Some(spec.nodes.is_empty() && has_random_shape),
             is_outage: true,
-            targeting: if is_halves { Targeting::Halves } else { Targeting::Never },
+            targeting: if splits_in_halves { Targeting::Halves } else { Targeting::Never },
             ..OptionsInfo::default()
         }
     }

@@ -15,13 +15,13 @@ use super::prelude::*;
 fault_options! {
     /// Parameters of partitions of one port.
     pub struct PortPartitionSpec {
-        /// The TCP or UDP port, at either end.
+        /// Source or destination port, TCP or UDP.
         port: NonZeroU16,
-        /// The shapes of `partition` except swizzle, of which one is chosen each time. Without it, `nodes` and
+        /// Topologies as for `partition`, except swizzle; one is chosen each time. If empty, `nodes` and
         /// `at-once` select the nodes to isolate.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         shapes: Vec<Shape>,
-        /// Or the links between these groups.
+        /// Groups to separate, instead of shapes.
         #[serde(default, deserialize_with = "selector::lists", skip_serializing_if = "Vec::is_empty")]
         #[schemars(with = "Vec<Selectors>")]
         groups: Vec<Vec<String>>,

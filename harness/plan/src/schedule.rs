@@ -1,8 +1,8 @@
 //! Draws the time windows of a run's faults from a suite and a seed. Each kind of fault then chooses its nodes.
 //!
 //! Each fault entry of the suite has its own random stream, so adding an entry does not move the faults of the others.
-//! Every fault ends within the faults phase, so every schedule ends with a healed cluster. The run, not the schedule,
-//! ensures that no two disks are lost at once, because the time that a node needs to catch up is unknown here.
+//! Every fault ends within the run's faults phase, so every schedule ends with a healed cluster. A schedule may lose a
+//! second disk before the first has been refilled from replicas; only the run can observe that, so the run prevents it.
 //!
 //! A *swarm* suite uses a random subset of its entries, each sped up by a random factor. Faults mask each other's
 //! effects, so different subsets find different bugs (Groce et al., "Swarm Testing", ISSTA 2012).
@@ -20,7 +20,7 @@ use crate::scenario::ScenarioStep;
 use crate::seed::Seed;
 use crate::suite::Suite;
 
-/// How many times an entry is drawn before it is given up because other faults reserve its nodes.
+/// How many times an entry of the suite's `faults` is drawn before it is left out because its nodes are never free.
 const DRAW_ATTEMPTS: usize = 20;
 /// The range of the factor by which a swarm suite speeds up an entry.
 const SWARM_SPEEDUP: Range<f64> = 1.0..4.0;
@@ -36,16 +36,16 @@ pub struct PlannedFault {
     /// When the fault begins, since the start of the run.
     #[serde(with = "duration")]
     pub at: Duration,
-    /// Begins the fault earlier, as soon as clients have begun this many operations, but not before the faults phase.
+    /// If set, the fault begins before `at` once clients have begun this many operations, but only in the faults phase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_operations: Option<u64>,
     /// How long the fault lasts.
     #[serde(with = "duration")]
     pub lasting: Duration,
-    /// The node in `act` that is replaced by the leader when the fault begins.
+    /// If the fault targets the leader: the placeholder node in `act` that the real leader replaces when it begins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
-    /// The role (node group) whose leader is meant. `None`: any leader.
+    /// The role (node group) whose leader replaces that placeholder. With `None`, the leader may be of any role.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
     /// What the fault does, and to which nodes.
@@ -74,15 +74,15 @@ impl PlannedFault {
 pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     let (mut planned, mut unplaced) = (Vec::new(), Vec::new());
     let mut entries = select_entries(suite, seed);
-    // Draw exclusive faults first, then those that move keys, because partitions depend on which nodes hold a key.
+    // The sorts are stable. Faults that no other may overlap come first. Next come those that move keys between nodes,
+    // because a partition that isolates a key's replicas must know where they are by then.
     entries.sort_by_key(|(spec, _)| !suite.faults[*spec].has_tag(FaultTag::ChangesPlacement));
     entries.sort_by_key(|(spec, _)| !suite.faults[*spec].describe().is_exclusive);
     for (spec, speedup) in entries {
         let mut rng = seed.stream(&format!("fault/{spec}"));
-        // Draws again only if all nodes were taken.
-        let draws =
+        let lazy_draws =
             (0..DRAW_ATTEMPTS).map(|_| draw_entry(suite, &planned, (spec, speedup), &mut rng));
-        match draws.into_iter().find(|drawn| !drawn.is_empty()) {
+        match lazy_draws.into_iter().find(|drawn| !drawn.is_empty()) {
             Some(faults) => planned.extend(faults),
             None => unplaced.push(spec),
         }
@@ -95,7 +95,7 @@ pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     (planned, unplaced)
 }
 
-/// Draws the faults of the suite's entry number `spec`, avoiding conflicts with those already `planned`.
+/// Draws the faults of `suite.faults[spec]`. The result is empty if all of them conflict with those already `planned`.
 fn draw_entry(
     suite: &Suite,
     planned: &[PlannedFault],
@@ -116,12 +116,12 @@ fn draw_entry(
         let leader = resolved
             .leader_placeholder
             .or_else(|| acts.first().filter(|_| follows_leader)?.act.most_affected_node());
-        let place = |TimedAct { after, lasting, act }| {
+        let to_planned = |TimedAct { after, lasting, act }| {
             let (at, after_operations) = (window.at + after, window.after_operations);
             let (leader, role) = (leader.clone(), resolved.role.clone());
             PlannedFault { fault: 0, spec, at, after_operations, lasting, leader, role, act }
         };
-        drawn.extend(acts.into_iter().map(place));
+        drawn.extend(acts.into_iter().map(to_planned));
     }
     drawn
 }

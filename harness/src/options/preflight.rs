@@ -6,7 +6,8 @@ use plan::suite::Suite;
 use store_cli::{Failure, bail_usage};
 use vm::Tools;
 
-/// Fails if a secret is unset, if this build lacks planted bugs, or if local-only options are used with remote hosts.
+/// Fails if a secret that `suite` refers to is unset, if it enables a deliberate ("planted") bug of the bundled store
+/// that this build does not contain, or if an option for local nodes is used with remote hosts.
 pub(crate) fn check(suite: &Suite, network_mode: NetworkMode) -> Result<(), Failure> {
     require_secrets(suite).map_err(Failure::usage)?;
     store_cli::require_planted_bugs(suite.bug.is_some())?;

@@ -11,7 +11,7 @@ use super::console::style;
 
 pub(crate) const FAULT_NAME_WIDTH: usize = 17;
 
-/// All visible commands, the most used first.
+/// The headings of `schism --help`, each with its commands. It lists every command that is not hidden.
 const GROUPS: [(&str, &[&str]); 8] = [
     ("Run tests", &["run", "check", "explore", "crash-points", "merge"]),
     ("Get started", &["init", "demo", "suites", "targets", "workloads", "faults", "doctor"]),
@@ -45,8 +45,8 @@ pub(crate) fn group_subcommands(root: Command) -> Command {
 /// Returns a list of all faults with one sentence each, for `schism run --help`.
 pub(crate) fn fault_summary() -> String {
     let line = |fault: &FaultKind| {
-        let first = fault.info.about.split('.').next().unwrap_or_default();
-        style().wrap(&format!("  {:<FAULT_NAME_WIDTH$}", fault.info.name), first)
+        let first_sentence = fault.info.about.split('.').next().unwrap_or_default();
+        style().wrap(&format!("  {:<FAULT_NAME_WIDTH$}", fault.info.name), first_sentence)
     };
     let lines: String = registry::faults().map(line).collect();
     format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
@@ -55,10 +55,10 @@ pub(crate) fn fault_summary() -> String {
 /// Returns the path of the installed `README.md`, or else a hint on where to find it.
 pub(crate) fn manual_location() -> String {
     let program = std::env::current_exe().unwrap_or_default();
-    let beside = program.parent().unwrap_or(&program);
+    let program_dir = program.parent().unwrap_or(&program);
     // The manual is beside the program in a release archive, in `share/doc` in a Python wheel, or in the source tree.
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let roots = [beside.to_owned(), beside.join("../share/doc/schism"), source];
+    let roots = [program_dir.to_owned(), program_dir.join("../share/doc/schism"), source];
     let root = roots.iter().find(|root| root.join("docs/guides/tutorial.md").is_file());
     let page = root.and_then(|root| root.join("README.md").canonicalize().ok());
     let hint = "README.md and docs/ in the source of schism";

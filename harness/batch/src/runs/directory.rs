@@ -2,12 +2,12 @@
 //!
 //! ```text
 //! batch.json  junit.xml  report.md
-//! <suite>/seed-<seed>/                 a run directory of a batch, if it is kept
+//! <suite>/seed-<seed>/                 the files of one run, if the batch keeps them
 //! <suite>/seed-<seed>.attempt-<n>/     an earlier attempt with an unknown verdict, which was retried
-//! <command>/                           the files of any other command
+//! <command>/                           the files of a command that runs no batch of suites and seeds
 //! ```
 //!
-//! The layout has no links and no timestamps in names, so it can be archived, moved, and named in advance.
+//! The layout has no links and no timestamps in names, so it can be archived and moved, and CI knows each path.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
@@ -31,7 +31,7 @@ pub(super) fn attempt_directory(run: &Path, number: usize) -> PathBuf {
 }
 
 /// Creates a results directory, and returns a lock that keeps other commands out. Fails if the directory already holds
-/// results, because those may show a violation that a new run would miss.
+/// results, because overwriting them could erase a violation that the new run does not reproduce.
 pub fn lock_results_dir(directory: &Path) -> Result<File> {
     let shown = directory.display();
     let opened = fs::create_dir_all(directory).and_then(|()| File::open(directory));
@@ -59,7 +59,7 @@ pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Whether all recorded invocations (`calls`) were usage errors. Nothing was tested, so the record may be replaced.
+/// Whether every command in the record failed with a usage error. Nothing was tested, so the record may be replaced.
 fn has_only_usage_error(directory: &Path) -> bool {
     let text = decoding::read(directory.join(BatchRecord::FILE)).unwrap_or_default();
     let record = BatchRecord::parse(&String::from_utf8_lossy(&text), directory);
@@ -68,8 +68,8 @@ fn has_only_usage_error(directory: &Path) -> bool {
     record.is_ok_and(|record| !record.merged && record.calls.iter().all(is_rejected))
 }
 
-/// Returns the path of each `batch.json` in and below `root`, sorted by name, and once even if several links lead to
-/// it. If a directory has reports but no `batch.json`, that path is returned too, so that reading it fails.
+/// Returns the path of each `batch.json` in and below `root`, sorted and without duplicates from links. If a directory
+/// has reports but lost its `batch.json`, that path is included too, so that the caller reports it as unreadable.
 pub fn find_record_files(root: &Path) -> Result<Vec<PathBuf>> {
     if root.is_file() {
         return Ok(vec![root.to_owned()]);

@@ -1,8 +1,9 @@
 //! Builds the report for a record (`batch.json`): one status for each run, the missing results, and the verdict.
 //!
-//! A record may merge several invocations of `schism`, each of which ran a part (a *shard*) of a batch. If a CI job was
-//! retried, a suite and seed have several attempts. The worst verdict counts, so a retry never clears a violation, but
-//! any verdict replaces an attempt without one. Other commands report test cases, and all of those count.
+//! A batch runs suites with many seeds. Its record may merge several invocations of `schism`, each of which ran a part
+//! (a *shard*) of it. If a CI job was retried, a suite and seed have several attempts. The worst verdict counts, so a
+//! retry never clears a violation. An attempt without a verdict, such as an interrupted one, counts only if no other
+//! has one. Other commands, such as `explore` (an *exploration*), report a list of test cases, all of which count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,14 +31,14 @@ type CountedAttempts<'r> = BTreeMap<((&'r str, u64), &'r VariableValues), Attemp
 
 /// The shards of one batch or exploration that a merged record lacks.
 struct MissingShards<'r, T> {
-    /// A shard that is present, which describes the work that all of them divide.
+    /// One of the shards that are present. It names the suites and seeds, which are the same for the missing ones.
     sibling: &'r T,
     shard_count: u16,
     numbers: BTreeSet<u16>,
 }
 
 impl BatchRecord {
-    /// Combines the results of all invocations (`calls`).
+    /// Combines the results of all invocations of `schism`, which the field `calls` lists.
     pub fn report(&self) -> Report {
         let selections = self.calls.iter().filter_map(|call| call.selection.as_ref());
         let missing_shards = find_missing_shards(selections.filter(|_| self.merged), |batch| {
@@ -74,8 +75,8 @@ impl BatchRecord {
     fn test_cases(&self) -> impl Iterator<Item = (String, Attempt<'_>)> {
         let of_invocations = self.calls.iter().flat_map(|invocation| {
             let was_rerun = invocation.was_rerun_in(&self.calls);
-            let counts = move |run: &&Run| !was_rerun || run.status != Status::CutShort;
-            let cases = invocation.unmerged_cases(&self.explorations).filter(counts);
+            let is_counted = move |run: &&Run| !was_rerun || run.status != Status::CutShort;
+            let cases = invocation.unmerged_cases(&self.explorations).filter(is_counted);
             cases.map(move |run| (run, Some(invocation)))
         });
         let explored =
@@ -115,7 +116,7 @@ impl BatchRecord {
     }
 }
 
-/// Chooses the attempt with the highest precedence for each run of a batch. Of equal ones, the last counts.
+/// Chooses the attempt with the highest precedence for each run of a batch. In a tie, the later attempt wins.
 fn choose_attempts<'r>(
     invocations: &'r [Invocation],
     missing_shards: &[MissingShards<'r, Selection>],

@@ -14,11 +14,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::Seeds;
 
-/// Largest number of runs of all shards together. The reports are written anew after each run, in a time that grows
-/// with this number.
+/// The most runs that all shards together may have. It is limited because each run ends by rewriting the whole report.
 const RUNS_MAX: u64 = 100_000;
 
-/// One of several parts of a batch, counted from 1.
+/// The part of a batch that one CI job runs: `2/4` has `number` 2 (counted from 1) and `count` 4.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Shard {
@@ -26,14 +25,14 @@ pub struct Shard {
     pub(super) count: u16,
 }
 
-/// The runs of one invocation.
+/// The runs that one `schism` command was asked to make: its shard of all combinations of suites and seeds.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Selection {
     /// Names of the suites.
     pub suites: BTreeSet<String>,
     /// The seeds with which each suite is run.
     pub seeds: Seeds,
-    /// The part of these runs that this invocation makes.
+    /// The part of the combinations that this command runs.
     pub shard: Shard,
     /// The suite variables from `--set`. The same suite and seed with other values count as a different run.
     #[serde(default, skip_serializing_if = "VariableValues::is_empty")]
@@ -49,11 +48,11 @@ impl Shard {
         index % u64::from(self.count) + 1 == u64::from(self.number)
     }
 
-    /// Returns how many runs in the range `numbers` (run numbers counted from 1, not seeds) belong to this shard.
+    /// Returns how many of the runs `numbers` are in this shard. `Seeds` is used here as a range of run numbers from 1.
     pub fn count_runs_in(self, numbers: Seeds) -> u64 {
-        let skipped =
+        let before_first =
             numbers.iter().take_while(|number| !self.has_run(number.wrapping_sub(1))).count();
-        (numbers.count() - skipped as u64).div_ceil(self.count.into())
+        (numbers.count() - before_first as u64).div_ceil(self.count.into())
     }
 }
 
@@ -118,10 +117,10 @@ impl Selection {
         &self,
         is_wanted: impl Fn(u16) -> bool,
     ) -> impl Iterator<Item = (&str, u64)> {
-        let count = self.seeds.count();
-        let all = itertools::iproduct!(0..count, (0..).zip(&self.suites));
+        let seed_count = self.seeds.count();
+        let all = itertools::iproduct!(0..seed_count, (0..).zip(&self.suites));
         all.filter_map(move |(offset, (suite_index, suite)): (u64, (u64, _))| {
-            let shard = (suite_index * count + offset) % u64::from(self.shard.count) + 1;
+            let shard = (suite_index * seed_count + offset) % u64::from(self.shard.count) + 1;
             is_wanted(shard as u16).then_some((suite.as_str(), self.seeds.first + offset))
         })
     }

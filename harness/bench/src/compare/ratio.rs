@@ -1,8 +1,8 @@
 //! Estimates the ratio of two series of measurements, with a confidence interval.
 //!
-//! The test uses logarithms, because noise is proportional to the value. If the two sides ran alternately, each pair
-//! saw the machine in about the same state, and a paired t-test is used. Otherwise Welch's t-test is used, which needs
-//! more runs to show the same difference. Source: Welch, "The Generalization of Student's Problem", 1947.
+//! The t-test uses logarithms, because noise is proportional to the value. If the runs of the two *sides* (before and
+//! after) alternated, each pair ran under similar machine load, and a paired test is used. Otherwise Welch's test is
+//! used, which needs more runs to show a difference. Source: Welch, "The Generalization of Student's Problem", 1947.
 
 use statrs::distribution::{ContinuousCDF, StudentsT};
 
@@ -24,7 +24,7 @@ pub struct Ratio {
     pub high: f64,
 }
 
-/// Mean, variance of the mean and number of some logarithms.
+/// The statistics of a sample of logarithms. `variance` is that of the mean: the square of the standard error.
 struct Moments {
     mean: f64,
     variance: f64,
@@ -48,30 +48,28 @@ impl Ratio {
     /// *Requires* positive values.
     pub(crate) fn from_unpaired(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
         let logarithms = |side: &[f64]| side.iter().map(|value| value.ln()).collect::<Vec<f64>>();
-        let (before, after) = (
-            Moments::from_samples(&logarithms(before))?,
-            Moments::from_samples(&logarithms(after))?,
-        );
+        let before = Moments::from_samples(&logarithms(before))?;
+        let after = Moments::from_samples(&logarithms(after))?;
         let variance = before.variance + after.variance;
-        let part = |side: &Moments| side.variance.powi(2) / (side.count - 1.0);
-        let degrees = variance.powi(2) / (part(&before) + part(&after));
-        // Without any spread, the interval is a point, whatever the degrees of freedom.
+        let welch_term = |side: &Moments| side.variance.powi(2) / (side.count - 1.0);
+        let degrees = variance.powi(2) / (welch_term(&before) + welch_term(&after));
+        // If neither side varies, the formula for the degrees of freedom gives 0 / 0, so fall back to 1.
         let degrees = if degrees.is_finite() { degrees } else { 1.0 };
         Some(Ratio::around(after.mean - before.mean, variance.sqrt(), degrees, confidence))
     }
 
-    /// Whether all of the interval is above one, by more than a negligible difference.
+    /// Whether the whole interval is above 1, and the estimate exceeds 1 by more than `NEGLIGIBLE`.
     pub(crate) fn is_significant_rise(&self) -> bool {
         self.low > 1.0 && self.value > 1.0 + NEGLIGIBLE
     }
 
-    /// Whether all of the interval is below one, by more than a negligible difference.
+    /// Whether the whole interval is below 1, and the estimate is below 1 by more than `NEGLIGIBLE`.
     pub(crate) fn is_significant_drop(&self) -> bool {
         self.high < 1.0 && self.value < 1.0 - NEGLIGIBLE
     }
 
-    fn around(mean: f64, error: f64, degrees: f64, confidence: f64) -> Ratio {
-        let half_width = quantile(degrees, confidence) * error.max(STANDARD_ERROR_MIN);
+    fn around(mean: f64, standard_error: f64, degrees: f64, confidence: f64) -> Ratio {
+        let half_width = quantile(degrees, confidence) * standard_error.max(STANDARD_ERROR_MIN);
         Ratio { value: mean.exp(), low: (mean - half_width).exp(), high: (mean + half_width).exp() }
     }
 }

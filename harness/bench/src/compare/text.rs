@@ -1,7 +1,7 @@
 //! Formats a comparison of two sets of runs, before and after, for `schism compare` and `schism serve`.
 //!
-//! The text has a table of violated properties, a table of metrics, and the *gaps*: the reasons why the verdict
-//! (`Ruling`) is unknown.
+//! The text has a table of violated properties, a table of metrics, and the *gaps*: the reasons why the verdict is
+//! unknown, if it is. A `Ruling` holds the verdict and its gaps.
 
 use checker::{Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
@@ -16,11 +16,11 @@ pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -
         let header = ["violated property", "before", "after", ""].map(str::to_owned);
         let rows: Vec<_> =
             [header].into_iter().chain(comparison.properties.iter().map(property_row)).collect();
-        let examples = comparison.properties.iter().map(|property| property.example.display());
-        let examples = examples.map(|path| format!("  such as {path}\n"));
+        let paths = comparison.properties.iter().map(|property| property.example.display());
+        let examples = paths.map(|path| format!("  such as {path}\n"));
         text.push('\n');
-        let examples = [String::new()].into_iter().chain(examples);
-        for (line, example) in align_columns("", &rows, 1..3).lines().zip(examples) {
+        let below_rows = [String::new()].into_iter().chain(examples); // The header has no example.
+        for (line, example) in align_columns("", &rows, 1..3).lines().zip(below_rows) {
             text.extend([line, "\n", &example]);
         }
     }
@@ -57,7 +57,6 @@ pub fn summary(comparison: &Comparison) -> String {
     [headline(comparison, &ruling)].into_iter().chain(gaps).chain(omissions).join("\n")
 }
 
-/// Formats a property's name, the number of runs that violated it on each side, and the change.
 fn property_row(property: &PropertyChange) -> [String; 4] {
     let PropertyChange { runs, change, .. } = property;
     let [before, after] =

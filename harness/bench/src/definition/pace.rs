@@ -8,13 +8,13 @@ use plan::words::deserialize_from_str;
 use serde::{Deserialize, Deserializer};
 
 const RATE_MAX: u32 = OPEN_LOOP_RATE_MAX as u32;
-/// The first rate of a ramp, and the lowest to which it falls if that is too high.
+/// A [`Ramp`] starts at `FIRST_RATE`. While no step has passed, it halves the rate, but not below `RAMP_RATE_MIN`.
 const FIRST_RATE: u32 = 1000;
 const RAMP_RATE_MIN: u32 = 30;
 /// A ramp ends when the rates that passed and failed differ by at most 1/`PRECISION` of the higher one.
 const PRECISION: u32 = 8;
 
-/// An entry of `rates`.
+/// An entry of a benchmark's list `rates`, which says how fast to send requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
     /// One step at this many operations per second.
@@ -25,8 +25,8 @@ pub enum Pace {
     Ramp,
 }
 
-/// Searches for the highest sustainable rate: doubles the rate until a step fails, and then bisects. The two final
-/// rates are repeated until two steps at each agree, so that one noisy step cannot decide the result.
+/// Searches for the highest rate at which a step passes: doubles the rate until a step fails, and then bisects. The
+/// rates just below and above the limit are measured again until two steps agree, so one noisy step cannot decide.
 #[derive(Debug, Default)]
 pub struct Ramp {
     by_rate: BTreeMap<u32, Votes>,
@@ -39,21 +39,21 @@ struct Votes {
 }
 
 impl Ramp {
-    /// Returns the rate to try next, or `None` at the end.
+    /// Returns the rate to try next, or `None` if the search is over. A rate with tied results is repeated first.
     pub(crate) fn next_rate(&self) -> Option<u32> {
         let tie = self.by_rate.iter().find(|(_, votes)| votes.passed == votes.failed);
         if let Some((&tied, _)) = tie {
             return Some(tied);
         }
-        let bounds = (self.highest_passed(), self.lowest_failed());
-        let untried = match bounds {
+        let (passed, failed) = (self.highest_passed(), self.lowest_failed());
+        let untried = match (passed, failed) {
             (None, None) => Some(FIRST_RATE),
             (Some(low), None) => (low < RATE_MAX).then(|| RATE_MAX.min(low * 2)),
             (None, Some(high)) => Some(high / 2).filter(|rate| *rate >= RAMP_RATE_MIN),
             (Some(low), Some(high)) => (high - low > high / PRECISION).then(|| low.midpoint(high)),
         };
-        let is_single = |rate: &u32| self.by_rate[rate].passed + self.by_rate[rate].failed == 1;
-        untried.or_else(|| [bounds.1, bounds.0].into_iter().flatten().find(is_single))
+        let ran_once = |rate: &u32| self.by_rate[rate].passed + self.by_rate[rate].failed == 1;
+        untried.or_else(|| [failed, passed].into_iter().flatten().find(ran_once))
     }
 
     /// Records whether the step at [`Ramp::next_rate`] passed.
@@ -109,17 +109,16 @@ mod tests {
     #[test]
     fn a_ramp_finds_any_capacity_to_an_eighth_in_few_steps() {
         for capacity in (0..160).map(|step| 1.1_f64.powi(step) as u32) {
-            let (mut run_ramp, mut steps) = (Ramp::default(), 0);
-            while let Some(rate) = run_ramp.next_rate() {
-                run_ramp.advance(rate <= capacity);
+            let (mut ramp, mut steps) = (Ramp::default(), 0);
+            while let Some(rate) = ramp.next_rate() {
+                ramp.advance(rate <= capacity);
                 steps += 1;
-                assert!(steps <= 16, "{capacity}: {run_ramp:?}");
+                assert!(steps <= 16, "{capacity}: {ramp:?}");
             }
             let near = capacity.min(RATE_MAX) * 7 / 8..=capacity;
-            let is_found = run_ramp
-                .highest_passed()
-                .map_or(capacity <= RAMP_RATE_MIN, |it| near.contains(&it));
-            assert!(is_found, "{capacity}: {run_ramp:?}");
+            let is_found =
+                ramp.highest_passed().map_or(capacity <= RAMP_RATE_MIN, |it| near.contains(&it));
+            assert!(is_found, "{capacity}: {ramp:?}");
         }
     }
 
@@ -127,16 +126,16 @@ mod tests {
     fn no_single_noisy_step_changes_the_result_of_a_ramp() {
         for capacity in [100, 1500, 2300, 9000, 70_000] {
             for noisy in 0..16 {
-                let mut run_ramp = Ramp::default();
+                let mut ramp = Ramp::default();
                 for step in 0.. {
-                    let Some(rate) = run_ramp.next_rate() else { break };
-                    run_ramp.advance((rate <= capacity) != (step == noisy));
-                    assert!(step < 30, "{capacity}, {noisy}: {run_ramp:?}");
+                    let Some(rate) = ramp.next_rate() else { break };
+                    ramp.advance((rate <= capacity) != (step == noisy));
+                    assert!(step < 30, "{capacity}, {noisy}: {ramp:?}");
                 }
-                let found = run_ramp.highest_passed().unwrap();
+                let found = ramp.highest_passed().unwrap();
                 assert!(
                     (capacity * 7 / 8..=capacity).contains(&found),
-                    "{capacity}, {noisy}: {run_ramp:?}"
+                    "{capacity}, {noisy}: {ramp:?}"
                 );
             }
         }

@@ -48,7 +48,7 @@ use crate::definition::{Benchmark, Pace, Ramp};
 
 /// How long a server may take to accept a connection before the measurement.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
-/// After a step, silent nodes are probed for this many request timeouts, up to a maximum.
+/// A node that stopped answering in a step gets test requests afterwards, for this many request timeouts at most.
 const PROBING_TIMEOUTS: u32 = 5;
 const PROBING_MAX: Duration = Duration::from_secs(30);
 
@@ -58,11 +58,11 @@ pub struct BenchSession {
     pub benchmark: Benchmark,
     /// Whether the servers already hold the initial records.
     pub skip_load: bool,
-    /// The source of the operations, values and arrival times.
+    /// The random seed from which the operations, their values and their start times are drawn.
     pub seed: Seed,
     /// The zero point of the timestamps in the latency log.
     pub origin: Instant,
-    /// Shows a line of progress.
+    /// Prints one line of progress for the user.
     pub show_progress: fn(&str),
     /// Receives the measurements of each step as soon as it ends, so that a signal or a failure loses none.
     pub finished_steps: Sender<Recording>,
@@ -87,6 +87,7 @@ impl BenchSession {
             (Cluster::start_without_events(plan, directory).await?, None)
         } else {
             let mut cluster = Cluster::create_stopped(plan, directory).await?;
+            // Faults need the nodes' event log (the journal), which is otherwise off because it slows the nodes.
             let journal = run::start_journal(plan, directory, &mut cluster)?;
             cluster.start_nodes().await?;
             (cluster, Some(journal))
@@ -102,10 +103,9 @@ impl BenchSession {
         }
         let mut outcome = cluster.supervise_during(self.run_on_servers(servers)).await??;
         for (name, node) in cluster.nodes() {
-            // No fault caused this restart, and the measurements include the outage.
-            if let Some(exit) =
-                node.supervision.tolerated_exits.iter().find(|exit| exit.is_during_test)
-            {
+            // The suite tolerates this exit, but the outage distorts the measurements, so the verdict is unknown.
+            let exits = &node.supervision.tolerated_exits;
+            if let Some(exit) = exits.iter().find(|exit| exit.is_during_test) {
                 let detail = format!("node {name} {} and was restarted (`may-exit`)", exit.status);
                 outcome.gaps.push(Reason::NodeRestarted.because(detail).on(name).into());
             }
@@ -129,7 +129,7 @@ impl BenchSession {
         self.start_generator(servers, None).await
     }
 
-    /// Starts the generator's thread immediately, and returns a future for its result.
+    /// Starts the whole measurement on the load generator's thread immediately, and returns a future for its result.
     fn start_generator(
         self,
         servers: Servers,

@@ -1,12 +1,12 @@
-//! The client for registers on the bundled store. With the option `expiry`, keys are deleted by making them expire.
+//! Maps register operations to requests of the bundled store. With the option `expiry`, deletes make the key expire.
 //!
-//! | operation | request | value |
+//! | operation | request | value recorded in the history |
 //! |---|---|---|
 //! | `write` | `SET key value` | the integer |
 //! | `delete` | `DEL key` | nil |
-//! | `cas` | `SET key new IFEQ old` | the pair, or `false` |
+//! | `cas` | `SET key new IFEQ old` | `[old, new]`, or `false` if the key did not hold `old` |
 //! | `read` | `GET key` | the integer, or nil |
-//! | `read-replica` | `KV.REPLICA key` | the integer or nil; several integers if the node keeps siblings |
+//! | `read-replica` | `KV.REPLICA key` | one node's own copy: an integer, nil, or a set of concurrent values |
 
 use bytes::Bytes;
 use checker::{Function, Value};
@@ -26,7 +26,7 @@ pub(super) const CENTURY_SECONDS: &str = "3155760000";
 #[derive(Clone)]
 pub(super) struct RegisterMapping {
     pub(super) options: ClientOptions,
-    /// Counts deletes, in order to alternate between two ways of expiring a key.
+    /// Counts deletes, so that they alternate between a time to live of zero and an expiry time in the past.
     pub(super) deletes: u64,
 }
 
@@ -97,7 +97,7 @@ pub(super) async fn read(
     }
 }
 
-/// Sends a `SET`, and returns whether its condition held.
+/// Sends a `SET`, and returns whether it was applied. Only one with a condition, such as `IFEQ`, can be refused.
 pub(super) async fn set_if(
     connection: &mut Connection,
     request: &[&str],

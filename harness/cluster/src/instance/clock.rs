@@ -1,6 +1,6 @@
-//! Applies clock skew on the machine where a node runs. Each active skew has a numbered slot in a control file, which
-//! the server or a library preloaded into it reads. Go and static programs ignore that library, so the skews are also
-//! copied into their vDSO, the kernel's code for reading the time in user space.
+//! Applies clock skew on the machine where a node runs. Each active skew has a numbered slot in a control file. Either
+//! the server reads that file itself, or an `LD_PRELOAD` library does. Go and static programs bypass that library, so
+//! the skews are also patched into their vDSO, the code that the kernel maps into each process for reading the time.
 
 use anyhow::{Context, Result};
 use plan::skew::Skew;
@@ -25,7 +25,7 @@ pub(crate) enum ClockRequest {
     State,
 }
 
-/// The active skews, and the true time of the machine.
+/// The active skews, and the machine's time without any skew.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ClockState {
     pub(crate) slots: Slots,

@@ -21,7 +21,7 @@ struct Progress {
     /// Counts the node's starts, so that a late result for an earlier process is ignored.
     generation: u64,
     failures: u32,
-    /// Why the command has not succeeded for the current process.
+    /// Why the command has not yet succeeded since the node's latest start. `None` once it has.
     error: Option<String>,
 }
 
@@ -30,7 +30,7 @@ impl AfterStart {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins to run `command`, unless it is empty. Dropping the result kills it.
+    /// Runs and retries `command` in the background, unless it is empty. Dropping the returned task kills the command.
     pub(super) fn begin(&self, node: Arc<NodeContext>, command: Vec<String>) -> JoinSet<()> {
         let mut task = JoinSet::default();
         if command.is_empty() {
@@ -48,7 +48,7 @@ impl AfterStart {
         task
     }
 
-    /// Stores the result of an attempt. Returns true if retries should stop: it succeeded, or the node has restarted.
+    /// Stores the result of an attempt. Returns true if retries should stop, after a success or a node restart.
     fn finish(&self, generation: u64, result: Result<()>) -> bool {
         let mut progress = self.progress();
         if progress.generation != generation {

@@ -1,6 +1,7 @@
 //! The first start of a cluster: starts the nodes, waits until they are ready, and runs the target's `setup` for each
 //! group and then for the cluster. A node starts as soon as its dependencies allow, without waiting for its peers,
-//! because its health check may need a quorum. A *job* is a node that runs once and exits; *spares* are not started.
+//! because its ready check may need a quorum. A *job* is a node that runs once and exits. A *spare* is a node that
+//! joins the cluster only later, so it is not started here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,8 +28,9 @@ enum Stage {
     Started,
     /// The node has passed the container health check that other nodes wait for.
     Healthy,
-    /// The node has passed the target's ready check. The number counts the failures of `after-start` until then.
+    /// The node has passed the target's ready check. Holds how often its `after-start` command had failed by then.
     Answering(u32),
+    /// The node's `after-start` has succeeded too (or must wait for `setup`), or the node is a completed job.
     Ready,
 }
 
@@ -39,7 +41,7 @@ struct Launcher<'c> {
     stages: BTreeMap<String, Stage>,
     set_up_nodes: BTreeSet<String>,
     timeout: Duration,
-    /// The startup deadline. Each first start of a node and each setup extends it, but a restart does not.
+    /// The startup deadline. It is reset to `timeout` from now by each first start and setup, but not by a restart.
     deadline: Instant,
 }
 
@@ -65,11 +67,12 @@ impl Cluster {
         members.iter().try_for_each(|name| self.disk(name)?.mark_ready())
     }
 
-    /// Fails if a node has exited since the launch. It may have passed its ready check just before.
+    /// Fails if a node has crashed since `start_nodes`, which misses a crash right after the node's ready check.
     pub fn check_exits(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             if let Some(why) = node.take_start_failure()? {
                 let error = node.start_error(&why);
+                // If this machine's disk is full, report that as the cause instead.
                 self.check_space(/* is_urgent */ true)?;
                 return Err(error);
             }
@@ -83,9 +86,9 @@ impl Cluster {
         name: &str,
         timeout: Option<Duration>,
     ) -> Result<Option<String>> {
-        let timeout = timeout.or(self.timeouts.startup);
+        let configured = timeout.or(self.timeouts.startup);
         let node = self.node(name)?;
-        let timeout = timeout.unwrap_or(node.launch.startup_timeout);
+        let timeout = configured.unwrap_or(node.launch.startup_timeout);
         node.supervision.has_test_begun = true;
         node.start().await?;
         let deadline = Instant::now() + timeout;
@@ -122,7 +125,7 @@ impl<'c> Launcher<'c> {
                 continue;
             }
             stages.insert(name.clone(), Stage::Waiting);
-            // A job may change the volumes of a node before that starts.
+            // Fill the node's volumes from its image now, because a job may change them before the node starts.
             if let Ok(instance) = cluster.local_instance(name) {
                 instance.populate_new_disk()?;
             }
@@ -133,7 +136,7 @@ impl<'c> Launcher<'c> {
         Ok(Launcher { cluster, dependencies, stages, set_up_nodes, timeout, deadline })
     }
 
-    /// Returns when the jobs have completed, the other nodes are ready, and all groups are set up.
+    /// Starts the nodes, and waits until the jobs have completed, the others are ready, and all groups are set up.
     async fn await_nodes(&mut self, is_after_setup: bool) -> Result<()> {
         self.deadline = Instant::now() + self.timeout;
         loop {

@@ -8,7 +8,7 @@
 //! Suite -initial-> Configuration -after(Reconfiguration)-> Configuration -after(…)-> …
 //! ```
 //!
-//! *Invariant*: every node accepts a `Configuration` that `Configuration::after` returned.
+//! *Invariant*: `Configuration::after` returns only configurations that every node would start with.
 
 mod over_time;
 
@@ -78,11 +78,11 @@ impl fmt::Display for Reconfiguration {
 pub struct Configuration {
     /// The settings of each keyspace, by name.
     pub keyspaces: BTreeMap<String, Keyspace>,
-    /// The weight of every member.
+    /// The weight of every node that is a member of the cluster.
     pub weights: Weights,
     /// Data centres and racks of the nodes.
     pub sites: BTreeMap<String, Site>,
-    /// For each node that replaced a dead member: the seed of the ring tokens that it took over from that member.
+    /// For each node that replaced a dead one: the string from which the dead node's hash ring positions are derived.
     pub token_seeds: BTreeMap<String, String>,
 }
 
@@ -137,6 +137,7 @@ impl Configuration {
 
     /// Returns an error for the first keyspace whose quorums are impossible.
     pub fn check(&self) -> Result<(), InvalidConfiguration> {
+        // With an unlimited `n`, every node that holds keys is a replica, so this counts the largest data centre.
         let members = self.replicas_per_datacentre(usize::MAX).into_iter().max().unwrap_or(0);
         let has_centres = self.sites.values().any(|site| *site != Site::default());
         self.keyspaces.iter().try_for_each(|(name, &Keyspace { n, r, w, .. })| {

@@ -20,10 +20,11 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::Load;
 use crate::schema::values::RateRamp;
 
-/// The lowest rate. Fewer operations give the checkers nothing to check.
+/// The lowest valid rate. At a lower one, a run would have too few operations to check.
 const RATE_MIN: f64 = 0.001;
 
-/// The highest rate of an open loop. No machine can send more, and above it intervals become too short to count.
+/// The highest rate of an *open loop*, in which operations begin on schedule without waiting for earlier replies. No
+/// machine can send more, and the intervals between operations would be too short to measure.
 pub const OPEN_LOOP_RATE_MAX: f64 = 1e6;
 
 /// Operations per second, by the time since clients began to work.
@@ -48,7 +49,7 @@ pub enum ArrivalProcess {
     Constant,
     /// An open loop: at random intervals, as independent users cause them.
     Poisson,
-    /// Each client waits until its last operation has ended, and for its part of the rate.
+    /// Each client waits for its last operation to end, and keeps to its share of the rate.
     ClosedLoop,
 }
 
@@ -74,12 +75,12 @@ impl Rate {
         Some(format!("must be at least {RATE_MIN} operations per second, not {invalid}"))
     }
 
-    /// Returns the minimum rate over the whole run.
+    /// Returns the lowest rate of the whole run.
     pub fn lowest(&self) -> f64 {
         self.rates().into_iter().fold(f64::INFINITY, f64::min)
     }
 
-    /// Returns the maximum rate over the whole run.
+    /// Returns the highest rate of the whole run.
     pub fn highest(&self) -> f64 {
         self.rates().into_iter().fold(0.0, f64::max)
     }
@@ -97,20 +98,20 @@ impl Rate {
         later.map(|time| self.rate_at(time)).fold(self.rate_at(start), f64::max)
     }
 
-    /// Returns the time at which the integral of the rate since `start` reaches `operations`. *Requires* a valid rate.
+    /// Returns when clients that begin at `start` and follow the rate have sent `operations`. *Requires* a valid rate.
     pub fn time_after_operations(&self, start: Duration, operations: f64) -> Duration {
         let (mut now, mut remaining) = (start, operations);
         for end in self.ramp_times().filter(|end| *end > start) {
             let (rate, end_rate) = (self.rate_at(now), self.rate_at(end));
             let seconds = end.saturating_sub(now).as_secs_f64();
-            let operations = f64::midpoint(rate, end_rate) * seconds;
-            if operations >= remaining {
-                // Solves `rate * x + slope / 2 * x * x = remaining` in a form that allows a slope of zero.
+            let in_segment = f64::midpoint(rate, end_rate) * seconds;
+            if in_segment >= remaining {
+                // Solves `rate * x + slope / 2 * x * x = remaining` for the seconds `x`, without dividing by `slope`.
                 let slope = (end_rate - rate) / seconds;
                 let root = (rate * rate + 2.0 * slope * remaining).max(0.0).sqrt();
                 return now + Duration::from_secs_f64(2.0 * remaining / (rate + root));
             }
-            (now, remaining) = (end, remaining - operations);
+            (now, remaining) = (end, remaining - in_segment);
         }
         now + Duration::from_secs_f64(remaining / self.rate_at(now))
     }

@@ -1,34 +1,33 @@
-//! The optional features of a *target* (a database under test), which faults and suite keys can require.
+//! The optional features of a *target* (a database under test), which faults and suite settings can require.
 
-/// Something that faults and suite keys may need of a target.
-///
-/// Where a variant names a trait, the target has it by implementing that. The others are listed in
+/// An optional feature of a target. A suite is rejected if it uses a fault or a setting that needs a missing one.
+/// A target has the first five by implementing a trait. It declares the others in
 /// [`TargetInfo::capabilities`](super::TargetInfo::capabilities).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Capability {
-    /// It implements [`Leader`](super::Leader).
+    /// The harness can find the current leader, through [`Leader`](super::Leader).
     Leader,
-    /// It implements [`MembershipApi`](super::membership::MembershipApi).
+    /// Nodes can join and leave, through [`MembershipApi`](super::membership::MembershipApi).
     Membership,
-    /// It implements [`Repairer`](super::Repairer).
+    /// The harness can make replicas synchronise their data, through [`Repairer`](super::Repairer).
     Repair,
-    /// It implements [`Inspector`](super::inspection::Inspector).
+    /// The harness can read each node's own copy of a key, through [`Inspector`](super::inspection::Inspector).
     Inspection,
-    /// It implements [`Keyspaces`](super::keyspaces::Keyspaces).
+    /// The harness knows which nodes hold a key, through [`Keyspaces`](super::keyspaces::Keyspaces).
     Placement,
-    /// The harness sees the file operations of a node, as for every target that
-    /// [needs the sandbox](super::TargetInfo::needs_sandbox).
+    /// A node's data directory is on the harness's FUSE file system, which sees its file operations. This holds for
+    /// every target with [`needs_sandbox`](super::TargetInfo::needs_sandbox).
     FileOperations,
     /// The servers elect no leader, so the harness fences a lost primary and calls
     /// [`Leader::promote`](super::Leader::promote).
     Failover,
     /// Every node serves reads, not only the primary.
     ReplicaReads,
-    /// [`Replicas::state`](super::Replicas::state) tells whether replicas have converged. Otherwise the harness
-    /// compares them by reading every key.
+    /// [`Replicas::state`](super::Replicas::state) returns digests (hashes) of a node's data, which show whether
+    /// replicas have converged. Without them, the harness reads every key.
     Digests,
-    /// Nodes report pending background work, so equal digests on idle nodes prove that replication is complete. A final
-    /// read that misses an acknowledged write is then a violation at once. Requires `Digests`.
+    /// Nodes report pending background work, so equal digests on idle nodes prove that replication is complete. A write
+    /// that is still missing then counts as lost, without waiting for a deadline. Requires `Digests`.
     BackgroundWork,
     /// A node can restart with another build of its program.
     Upgrade,

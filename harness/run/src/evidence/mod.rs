@@ -4,11 +4,11 @@
 //!
 //! 1. There was something to lose: each workload had an update acknowledged before the first fault.
 //! 2. The faults took effect. Each fault measures that itself, and [`checker::Faults`] sums it up.
-//! 3. The cluster was available afterwards: each workload completed a read and an update after the last fault, and so
-//!    did each function (such as `cas`) and each of several nodes that had served clients before the first.
+//! 3. The cluster was available afterwards: each workload completed a read and an update after the last fault. Each
+//!    function (such as `cas`) and each node that worked before the first fault also worked after the last.
 //!
-//! Missing evidence (a "gap") makes a run Unknown. The decision depends only on the plan and the history; `warm_up`,
-//! `recovery_phase` and `probes` wait for the evidence during the run.
+//! Missing evidence (a *gap*) makes a run Unknown. This module only reads the plan and the history, with its *notes*
+//! (entries that the harness wrote). During the run, `warm_up`, `recovery_phase` and `probes` wait for the evidence.
 
 pub mod crash_state;
 pub(crate) mod draws;
@@ -54,8 +54,8 @@ pub(crate) fn check_evidence(plan: &Plan, history: &History) -> Vec<Finding> {
     findings
 }
 
-/// Returns an Unknown finding for a run without a workload, unless a user's own command took its place. The
-/// faults that such a command injects need not affect any request, but they must complete.
+/// Returns an Unknown finding for a run without a workload. If the user's own command drove the cluster instead, the
+/// run is Unknown only if a fault did not complete; its faults need not have affected any request.
 fn assess_without_workload(history: &History) -> Option<Finding> {
     if !history.has_note::<CommandExit>() {
         let idle = Reason::NoWorkload.because("no workload ran, so there is no history to check");
@@ -73,7 +73,7 @@ pub fn fault_checker(plan: &Plan) -> checker::Faults {
 
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
     let mut faults = fault_checker(plan);
-    // Workloads that track recoveries report ineffective faults themselves, and are Unknown if no fault hit a request.
+    // A workload that checks the recovery from each fault reports those that hit no request, so don't report twice.
     let mut workloads = plan.suite.workloads.iter().map(|config| config.workload.build());
     if workloads.all(|workload| workload.hooks().and_then(RunHooks::recovery_tracker).is_some()) {
         faults = faults.allowing_idle_partitions();
@@ -95,7 +95,7 @@ fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
 /// Returns one Unknown finding for each distinct reason among the gaps that were recorded during the run.
 fn recorded_gaps(history: &History) -> Vec<Finding> {
     let gaps = history.notes_of::<Limits>().flat_map(|note| note.undecided);
-    // `NoLocalReads` is reported as the finding of `convergence`.
+    // `local_reads::unchecked_convergence` reports `NoLocalReads` (no way to read one node's own copy) separately.
     let gaps = gaps.filter(|it| it.reason != Reason::NoLocalReads).sorted_by_key(|gap| gap.reason);
     let finding = |gaps: Vec<Undecided>| {
         let finding = Finding::new("activity", "").with_undecided(gaps);
@@ -133,7 +133,8 @@ fn check_updates_before_faults(
     let (acknowledged, missing): (Vec<_>, Vec<_>) = required
         .iter()
         .partition(|kind| workload.attempts_before_faults(kind).any(Attempt::succeeded));
-    // If several functions of unknown effect are required, a rare one may not have been tried, which is accepted.
+    // If the workload does not say which functions are updates, all are required. One that was never tried is excused,
+    // provided that another succeeded.
     let was_tried = |kind: &OperationKind| workload.attempts_before_faults(kind).next().is_some();
     let Some(kind) = missing.into_iter().find(|kind| acknowledged.is_empty() || was_tried(kind))
     else {

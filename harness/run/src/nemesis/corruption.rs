@@ -1,4 +1,4 @@
-//! Restarts nodes that exit on a file that `file-corruption` has damaged, which can happen long after the fault.
+//! Restarts nodes that exit when they read a file corrupted by the `file-corruption` fault, even long after it ended.
 
 use anyhow::Result;
 use cluster::Cluster;
@@ -8,17 +8,17 @@ use super::FaultScheduler;
 use crate::nemesis::fault::Evidence;
 
 impl FaultScheduler {
-    /// Restarts each such node with an empty directory, unless an active fault controls its process. The node of a
-    /// one-node cluster gets its intact files back instead, if no operation has succeeded since the corruption. Returns
-    /// whether any node was restarted.
+    /// Restarts each node that exited on corrupted data with an empty directory, unless an active fault controls it. In
+    /// a one-node cluster that would lose all data, so a backup from before the corruption is restored instead. If an
+    /// operation has succeeded since that backup, the node stays down. Returns whether any node was restarted.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
-        let (faulted, mut has_replaced) = (self.reserved_nodes(), false);
+        let (reserved, mut any_restarted) = (self.reserved_nodes(), false);
         let nodes = cluster.nodes().iter();
         let corrupted =
-            nodes.filter(|(name, node)| node.runs_on_corrupt_data && !faulted.contains(*name));
+            nodes.filter(|(name, node)| node.runs_on_corrupt_data && !reserved.contains(*name));
         for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let Some(exit) = cluster.disk(&node)?.exit_on_bad_data()? else { continue };
-            let (is_restarted, outcome) = if cluster.tested_nodes().count() > 1 {
+            let (should_restart, outcome) = if cluster.tested_nodes().count() > 1 {
                 cluster.disk(&node)?.erase()?;
                 (true, format!("{exit}; restarted with an empty directory"))
             } else if self.recorder.counts().ok == self.successes_at_corruption
@@ -29,6 +29,7 @@ impl FaultScheduler {
                 cluster.node(&node)?.runs_on_corrupt_data = false;
                 (false, format!("{exit}; it has the only copy of its data, and stays down"))
             };
+            // Add the outcome to the fault's evidence if that is still open. Otherwise list it as not checked.
             match self.recovering.values_mut().find(|state| {
                 state.planned.act.has_tag(FaultTag::KeepsCorruption)
                     && state.restarted_nodes.contains(&node)
@@ -38,11 +39,11 @@ impl FaultScheduler {
                     "whether an earlier file corruption is why {node} {outcome}"
                 ))?,
             }
-            if is_restarted {
+            if should_restart {
                 cluster.restart(&[node]).await?;
-                has_replaced = true;
+                any_restarted = true;
             }
         }
-        Ok(has_replaced)
+        Ok(any_restarted)
     }
 }

@@ -20,16 +20,17 @@ use sandbox::image::Image;
 use super::RunObserver;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// More lines than fit into a pipe, so that the last poll reads all remaining output.
+/// The most lines of build output that one poll forwards. A pipe holds fewer, so the poll after the exit reads it all.
 const LINES_PER_POLL_MAX: usize = 100_000;
 
-/// Calls [`prepare`], and enters `network_mode` or locks the hosts of `plan`. Returns the mode's name for reports.
+/// Calls [`prepare`] and then [`enter_network`], whose result it returns.
 pub fn enter(plan: &Plan, network_mode: NetworkMode, observer: &dyn RunObserver) -> Result<String> {
     prepare(plan, observer)?;
     enter_network(plan, network_mode, observer)
 }
 
-/// Does the part of [`enter`] that follows [`prepare`].
+/// Moves this process into the network of `network_mode`, or, if `plan` uses remote hosts, locks them against other
+/// runs. Returns the name of the mode in use, which may be a fallback, for reports.
 pub fn enter_network(
     plan: &Plan,
     network_mode: NetworkMode,
@@ -52,7 +53,7 @@ pub fn enter_network(
     Ok(network_mode)
 }
 
-/// Does the setup that needs the machine's network or Docker, which the sandbox cannot reach, and announces the run.
+/// Builds the target, unpacks images and calls [`announce`]. It runs first, as namespaces cut off network and Docker.
 pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     require_secrets(&plan.suite)?;
     build(&plan.suite, observer)?;
@@ -65,34 +66,34 @@ pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     Ok(())
 }
 
-/// Runs the target's `build` command. It may download dependencies, so it runs before the sandbox is entered.
+/// Runs the target's `build` command. It may download dependencies, so it runs before the namespaces are entered.
 fn build(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
     let Some(TargetSpec::Described(target)) = &suite.cluster.target else { return Ok(()) };
     let Some((program, arguments)) = target.build.split_first() else { return Ok(()) };
     observer
         .message(&format!("build   {}", target.build.iter().map(results::shell_word).join(" ")));
-    let (messages, output) = io::pipe()?;
+    let (reader, writer) = io::pipe()?;
     let child = Command::new(program)
         .args(arguments)
         .stdin(Stdio::null())
-        .stdout(output.try_clone()?)
-        .stderr(output)
+        .stdout(writer.try_clone()?)
+        .stderr(writer)
         .spawn()
         .with_context(|| format!("failed to start `{program}` for `build`"))?;
-    let status = forward_until_exit(child, messages, observer)?;
+    let status = forward_until_exit(child, reader, observer)?;
     ensure!(status.success(), "the target's `build` command failed ({status})");
     Ok(())
 }
 
-/// Forwards the output of `child` until it exits. It polls, because a process with threads cannot enter namespaces.
+/// Forwards the output of `child` until it exits. A reader thread would keep this process from entering namespaces.
 fn forward_until_exit(
     mut child: Child,
-    messages: PipeReader,
+    output: PipeReader,
     observer: &dyn RunObserver,
 ) -> io::Result<ExitStatus> {
-    fcntl_setfl(&messages, OFlags::NONBLOCK)?;
+    fcntl_setfl(&output, OFlags::NONBLOCK)?;
     // Never close the pipe: the build may leave a daemon running, which SIGPIPE would kill.
-    let mut lines = ManuallyDrop::new(logs::LogReader::new(messages));
+    let mut lines = ManuallyDrop::new(logs::LogReader::new(output));
     loop {
         let status = child.try_wait()?;
         for line in lines.by_ref().map_while(Result::ok).take(LINES_PER_POLL_MAX) {

@@ -1,5 +1,5 @@
-//! Measures CPU starvation and stalls of the test machine, and records them in the history as a `starved` note, so that
-//! checkers do not blame the servers for those delays.
+//! Measures how long nodes waited for a CPU (*starvation*), and how long the harness itself did not run (*stalls*). It
+//! records both in the history as a `starved` entry, so that checkers do not blame the servers for those delays.
 
 use std::time::Duration;
 
@@ -15,9 +15,9 @@ use crate::history::recorder::Recorder;
 pub(crate) struct MachineLoad {
     starvation: Starvation,
     stall_watch: StallWatch,
-    /// Measures the time for which nodes waited for a CPU, or the harness did not run. `None` until the first sample.
+    /// Adds up the time lost to starvation and stalls. `None` until the first sample.
     stall_timer: Option<StallTimer>,
-    /// The time from the first sample to the last, and how much of it was lost to such stalls.
+    /// The time from the first sample to the last, and how much of it was lost according to `stall_timer`.
     pub(crate) period: Period,
     is_recorded: bool,
 }
@@ -35,10 +35,10 @@ impl MachineLoad {
 
     /// Samples how long each node has waited for a CPU. `now` is the time since the clients started.
     pub(crate) fn sample(&mut self, now: Duration, cluster: &Cluster) {
-        let stall_meter = self.stall_timer.get_or_insert_with(|| StallTimer::start(cluster));
-        let counts = cluster.cpu_waits();
-        self.period = stall_meter.add(counts.clone());
-        self.starvation.add_sample(now, counts);
+        let timer = self.stall_timer.get_or_insert_with(|| StallTimer::start(cluster));
+        let cpu_waits = cluster.cpu_waits();
+        self.period = timer.add(cpu_waits.clone());
+        self.starvation.add_sample(now, cpu_waits);
     }
 
     pub(crate) fn record(&mut self, delays: MachineDelays, recorder: &Recorder) -> Result<()> {
@@ -49,8 +49,8 @@ impl MachineLoad {
         recorder.record_note(&self.starvation.to_history_note())
     }
 
-    /// Records the note if the run was cut short before `record` was called. Stalls after the clients have stopped need
-    /// no note, because deadlines are extended for them.
+    /// Records the `starved` entry if the run was cut short before `record` was called. Later stalls, after the clients
+    /// have stopped, need no entry, because the harness then extends its deadlines by the time lost.
     pub(crate) fn record_if_missing(&mut self, recorder: &Recorder) -> Result<()> {
         if self.is_recorded { Ok(()) } else { self.record(MachineDelays::default(), recorder) }
     }

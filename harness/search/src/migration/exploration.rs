@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::explore::fingerprint_target;
 
-/// Renames the faults in a state of format 1 or 2, and in its `base`. The crate `results` migrates its own fields.
+/// Renames the faults in a state of format 1 or 2, and in its `base`, the nested state from which a shard started.
 pub(crate) fn migrate(state: &mut Value) -> Result<()> {
     rename_value(state.pointer_mut("/space/faults"), FAULTS);
     let suites = state.pointer_mut("/space/suites").and_then(Value::as_array_mut);
@@ -21,6 +21,7 @@ pub(crate) fn migrate(state: &mut Value) -> Result<()> {
         plan::migration::migrate_suite(&mut document);
         *suite = serde_json::to_value(document)?;
     }
+    // Each coverage mark (a server event) lists *recipes*: the options, such as faults, of runs that reached it.
     let marks = state.pointer_mut("/corpus/marks").and_then(Value::as_object_mut);
     for mark in marks.into_iter().flat_map(|map| map.values_mut()) {
         for option in objects(mark.get_mut("recipes")).flat_map(|recipe| recipe.values_mut()) {
@@ -32,20 +33,19 @@ pub(crate) fn migrate(state: &mut Value) -> Result<()> {
     state.get_mut("base").map_or(Ok(()), migrate)
 }
 
-/// Fills in `first_run`, the anomaly signatures, for bugs saved without it, from their run directories in `home`.
+/// Fills in `first_run` (the symptoms of a bug's first failing run) where it is missing, from the run in `home`.
 pub(crate) fn add_signatures(bugs: &mut [Bug], home: &Path) {
     for bug in bugs.iter_mut().filter(|bug| bug.first_run.is_empty()) {
         add_signature(bug, &home.join(&bug.directory));
     }
 }
 
-fn add_signature(bug: &mut Bug, run: &Path) {
-    let run = RunDirectory::open(run).ok();
+/// Recomputes the bug's symptoms, and its fingerprint (a hash of the first). Works even if its run is gone.
+fn add_signature(bug: &mut Bug, run_path: &Path) {
+    let run = RunDirectory::open(run_path).ok();
     let history = run.as_ref().and_then(|run| results::load_history(&run.history()).ok());
-    let target = run
-        .as_ref()
-        .and_then(|run| read_plan(&run.plan()).ok())
-        .map(|plan| fingerprint_target(&plan));
+    let plan = run.as_ref().and_then(|run| read_plan(&run.plan()).ok());
+    let target = plan.map(|plan| fingerprint_target(&plan));
     let saved = run.and_then(|run| results::load_findings(&run).ok()).unwrap_or_default();
     let mut anomalies = saved.into_iter().flat_map(|finding| finding.anomalies);
     let anomaly = anomalies.find(|anomaly| anomaly.because == bug.because).unwrap_or_else(|| {

@@ -1,23 +1,19 @@
 //! Shrinks a failure to the smallest plan and script that still show the same anomaly.
 //!
-//! A failing run has a thousand operations and a dozen faults, of which only a few matter. Its history is converted to
-//! a script, a fixed list of timed operations and faults (`run_script`). Smaller candidates are then run, and accepted
-//! if the same checker still finds the same anomaly in most of their runs:
+//! A failing run has a thousand operations and a dozen faults, of which only a few matter. The search runs smaller
+//! candidate plans, and accepts one if the same checker finds the same anomaly in most of its runs. The steps are:
 //!
-//! ```text
-//! counterexample? | its key? | all of it?  ─► fewer operations ─► fewer faults ─► less waiting ─► fewer nodes
-//! ```
+//! 1. Replay the whole plan, which is the result if nothing smaller fails. Only a plan that has failed is ever saved.
+//! 2. Halve a long fault schedule for as long as it still fails (`halving`).
+//! 3. Convert the history to a *script*, a fixed list of timed operations and faults. `first_script` tries only the
+//!    operations of the checker's counterexample, then all operations on its key, then the whole history.
+//! 4. Remove operations, then faults, then idle time, then nodes. Operations go first because, without its partition,
+//!    an anomaly may need a hundred operations and luck to recur, and few of them could then be removed.
 //!
-//! Operations are removed before faults, because an anomaly that is certain with a partition may otherwise need a
-//! hundred operations and luck. A short script that depends on a race still fails reliably if many copies of it run at
-//! once, each on its own keys ([`Plan::copies`]).
-//!
-//! The whole plan is replayed before all that, so that there is a result if nothing smaller fails. No plan
-//! is saved unless one of its runs has shown the anomaly.
-//!
-//! A long fault schedule is first halved (`halving`), and a plan with a scenario loses steps instead (`scenario`). If
-//! no script shows the anomaly, clients keep generating random operations, and only faults are removed. Each candidate
-//! needs real runs, so the search has a time budget, and returns the best plan found within it.
+//! A short script that depends on a race fails only sometimes, so many copies of it run at once, each on its own keys
+//! ([`Plan::copies`]). If no script shows the anomaly, clients keep generating random operations, and only faults are
+//! removed. If the plan has a *scenario* (a hand-written sequence of steps), its steps are removed instead. Each
+//! candidate needs real runs, so the search has a deadline, at which it returns the best plan so far.
 //!
 //! Source: Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002 (`ddmin`).
 
@@ -47,7 +43,7 @@ use run_script::{RunScript, ScriptedOperation, with_faults};
 
 pub use self::rates::is_shrunk_plan;
 
-/// The limits to which a script's idle periods are shortened. They are tried in this order.
+/// Candidate lengths to which a script's idle periods are cut. The shortest that still shows the anomaly is kept.
 const IDLE_LIMITS: [Duration; 4] = [
     Duration::from_millis(5),
     Duration::from_millis(50),
@@ -61,13 +57,13 @@ const COPIES: u32 = 20;
 /// The parameters of shrinking.
 #[derive(Clone, Debug)]
 pub struct ShrinkOptions {
-    /// Number of runs of each candidate, all at once. Most of them must show the anomaly.
+    /// How many times each candidate is run, in parallel. Most of these runs must show the anomaly.
     pub runs_per_candidate: usize,
     /// Whether the caller has already seen replays of the whole plan fail.
     pub was_replayed: bool,
     /// When the search stops and returns the best plan so far.
     pub deadline: Instant,
-    /// File for the smallest plan so far, which is thus kept if the search is interrupted.
+    /// The file to which each smaller plan is saved at once, so that an interrupted search still leaves a result.
     pub output_file: PathBuf,
     /// Directory for the runs of candidates, which is removed afterwards.
     pub scratch: PathBuf,
@@ -75,7 +71,7 @@ pub struct ShrinkOptions {
     pub executor: Executor,
 }
 
-/// Which anomaly of a run to shrink. `None` stands for any.
+/// A filter that selects which anomaly of a run to shrink. A field that is `None` matches every anomaly.
 #[derive(Clone, Copy, Debug)]
 pub struct TargetAnomaly<'w> {
     /// The checker that reported the anomaly.
@@ -111,14 +107,13 @@ pub struct SmallestPlan {
 #[error("{0}")]
 pub struct NoViolation(String);
 
-/// The state of the search.
 struct Shrinker<'s> {
     options: &'s ShrinkOptions,
     plan: Plan,
     signature: Signature,
     copies: u32,
-    /// Whether a script without copies showed the anomaly in every run. Smaller candidates must then also fail in every
-    /// run, because there are no copies to make up for a lost race.
+    /// Whether a candidate must show the anomaly in all of its runs, not just in most. It is set if the first script
+    /// did so as a single copy: shrinking must not turn that into a race, since no other copies would make it reliable.
     requires_all_runs: bool,
     halved_plan: Option<Plan>,
     report: &'s dyn Fn(&str),
@@ -126,6 +121,7 @@ struct Shrinker<'s> {
     tried: Vec<(Plan, usize)>,
     /// The content that an earlier search left in the output file. `save` backs it up before overwriting the file.
     earlier_result: Cell<Option<Vec<u8>>>,
+    /// A harness error or a cancellation, which stops the search.
     failure: Option<anyhow::Error>,
 }
 
@@ -141,7 +137,7 @@ impl ShrinkOptions {
         plan.suite.pcap = false;
         let findings: Vec<Finding> = batch::read_json(&directory.findings())?;
         let history = run::checking::read_history(&directory.history())?;
-        // Anomalies that the suite does not list as known failures are sorted first.
+        // `Symptom::all` puts the suite's known failures last, so that a new anomaly is preferred.
         let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
         let symptoms = Symptom::all(&findings, Some(&history), known.as_ref());
         let kinds: Vec<_> = symptoms.into_iter().map(|symptom| symptom.signature).collect();

@@ -1,5 +1,5 @@
-//! `schism withhold`: masks secrets in a results directory, and moves files that cannot be masked out of it. Commands
-//! normally do this when they end. CI calls this one before an upload, in case the command was killed first.
+//! `schism withhold`: masks secrets in a results directory, and moves out (*withholds*) files that cannot be masked.
+//! Other commands do this when they end, but not if they are killed, so CI also runs this command before an upload.
 
 use std::path::PathBuf;
 
@@ -13,10 +13,10 @@ use crate::output::withhold_secrets;
 pub(crate) struct WithholdArguments {
     /// Directory that is about to be uploaded
     results: PathBuf,
-    /// Directory for runs, below which withheld files are kept
+    /// Local directory for runs, to which withheld files are moved
     #[arg(long, value_name = "DIR", default_value = "runs")]
     runs: PathBuf,
-    /// Only mask logs and reports
+    /// Mask secrets but move no file
     #[arg(long)]
     include_secrets: bool,
 }

@@ -41,15 +41,15 @@ pub(crate) fn completions(
     Ok(0)
 }
 
-/// Turns off line filling (`.nf`) for the text after the options, where it would destroy tables and examples.
+/// Renames each page's EXTRA section (clap's `after_help`) to NOTES, and adds `.nf` so that `man` does not reflow it.
 fn keep_tables(directory: &Path) -> io::Result<()> {
     for page in fs::read_dir(directory)? {
         let path = page?.path();
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         if name.starts_with("schism") && name.ends_with(".1") {
             let text = fs::read_to_string(&path)?;
-            let kept = text.replace(".SH EXTRA\n", ".SH NOTES\n.nf\n");
-            fs::write(&path, kept.replace(".SH VERSION\n", ".fi\n.SH VERSION\n"))?;
+            let with_notes = text.replace(".SH EXTRA\n", ".SH NOTES\n.nf\n");
+            fs::write(&path, with_notes.replace(".SH VERSION\n", ".fi\n.SH VERSION\n"))?;
         }
     }
     Ok(())

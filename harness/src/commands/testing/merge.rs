@@ -46,11 +46,12 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let mut merged = BatchRecord { merged: true, ..BatchRecord::default() };
     let mut explorations = ExplorationShards::default();
     for file in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
+        // `add` collects the state of `schism explore` from the record's directory, and returns the read errors.
         let dir = file.iter().filter_map(|file| file.parent());
         let shard_errors = dir.flat_map(|dir| explorations.add(&Path::new(".").join(dir)));
         let errors: Vec<_> = shard_errors.map(Err).collect();
-        for part in errors.into_iter().chain([file.and_then(|file| read(&file))]) {
-            merged.merge_from(part.unwrap_or_else(|error| {
+        for record in errors.into_iter().chain([file.and_then(|file| read(&file))]) {
+            merged.merge_from(record.unwrap_or_else(|error| {
                 let note = format!("Not merged: {}.", format_error_chain(&error));
                 BatchRecord { unread: vec![note], ..BatchRecord::default() }
             }));
@@ -60,17 +61,15 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         bail_usage!("there is nothing to merge\n{}", merged.unread.join("\n"));
     }
     let options = &arguments.result;
-    let directory = options
-        .results
-        .clone()
-        .unwrap_or_else(|| timestamped_dir(&default_runs_dir().join("batch")));
+    let default_directory = || timestamped_dir(&default_runs_dir().join("batch"));
+    let directory = options.results.clone().unwrap_or_else(default_directory);
     let _lock = lock_results_dir(&directory).map_err(Failure::usage)?;
     match explorations.merge_into(&directory, &program_name()) {
         Ok(all) => all.into_iter().for_each(|exploration| merged.add_exploration(exploration)),
         Err(error) => merged.unread.push(format!("Not united: {}.", format_error_chain(&error))),
     }
-    for directory in merged.explorations.iter().map(|united| &united.home) {
-        withhold_secrets(directory, &default_runs_dir(), options.include_secrets)?;
+    for exploration in &merged.explorations {
+        withhold_secrets(&exploration.home, &default_runs_dir(), options.include_secrets)?;
     }
     merged.save(&directory, |_| true).map_err(Failure::harness)?;
     if options.results.is_none() {

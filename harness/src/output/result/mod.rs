@@ -1,13 +1,13 @@
-//! Writes the result of a command as a list of test *cases*, such as one for each run or history.
+//! Reports a command's result to the user and to CI, as a list of test cases: one for each run or checked history.
 //!
 //! ```text
 //! command -add-> Reporter -> BatchRecord -> batch.json, junit.xml, report.md
-//!                                        -> standard output, job summary, annotations, exit code
+//!                                        -> standard output, exit code, GitHub's job summary and annotations
 //! ```
 //!
-//! A command flattens [`ResultOptions`] into its arguments, and does its work inside `ResultOptions::with_reporter`.
-//!
-//! *Invariant*: if that work returns a failing exit code, the result fails too, even if all its cases have passed.
+//! A command includes [`ResultOptions`] in its clap arguments, and passes its work as a closure to
+//! `ResultOptions::with_reporter`. The closure adds test cases to the [`Reporter`], and returns an exit code.
+//! If that exit code is a failure, the reports show a failure too, even if all test cases have passed.
 
 mod collected;
 mod options;

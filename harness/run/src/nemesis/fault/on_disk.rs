@@ -17,7 +17,8 @@ pub(super) struct DiskFaultVerifier {
 }
 
 impl DiskFaultVerifier {
-    /// Marks the fault as ineffective if a node recovered from files elsewhere, or no node used its data directory.
+    /// Marks the fault as ineffective if any node read files outside `{{data}}` after a restart, or if the fault missed
+    /// the data of all its nodes. Nodes that have made no such read stay in `watched_disks`, in case they do so later.
     fn verify(&self, cluster: &mut Cluster, evidence: &mut Evidence) -> Result<()> {
         let mut misses = Vec::new();
         for node in &self.nodes {
@@ -57,7 +58,7 @@ impl DiskFaultVerifier {
     }
 }
 
-/// Whether the target has roles, and some node uses its disk. Other roles, such as routers, may then be stateless.
+/// Whether there are several node groups (roles), and some node uses its disk. Others, such as routers, then need not.
 fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
     if cluster.groups.len() > 1 {
         for node in cluster.addresses().keys() {
@@ -73,7 +74,7 @@ fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
 impl Nemesis for DiskFaultVerifier {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.finish_restarts(&self.nodes).await?;
-        // The bundled store injects disk faults in its own file layer, where they always hit its data.
+        // Skip the check for the bundled store: it injects disk faults in its own file layer, so they always hit data.
         if !cx.cluster.plan.suite.cluster.supports(Capability::FileOperations) {
             self.nodes.clear();
         }

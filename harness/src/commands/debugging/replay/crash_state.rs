@@ -21,8 +21,8 @@ const NOT_STARTED: [&str; 6] = [
     "python3: can't open file",
 ];
 
-/// Starts the program on a fresh copy of the state, up to `times` times, and stops at the first failure. `Detected` is
-/// no failure: it means that the program has correctly reported corrupted data.
+/// Starts the program on a fresh copy of the state, up to `times` times, and stops at the first failure. A symptom of
+/// the kind `Detected` is no failure: the program has correctly reported that its data is corrupted.
 pub(crate) fn replay_crash_state(
     recorded: &RecordedRun,
     state: &SavedState,
@@ -38,7 +38,7 @@ pub(crate) fn replay_crash_state(
     };
     enter_sandbox(plan.as_ref())?;
     let executor = Executor::new(None, None, "").map_err(Failure::harness)?;
-    // The failure that the search has saved with this state.
+    // The failure that `schism crash-points` found, and saved with this state.
     let original = SavedCause::read(&recorded.path);
     for _ in 0..times {
         let Some(mut symptom) = state.check(&recorded.path, &executor).map_err(classify_error)?
@@ -55,7 +55,7 @@ pub(crate) fn replay_crash_state(
     Ok(original.finding(&None))
 }
 
-/// Prints the saved symptom if the new one differs. Downgrades the new one to unknown if the program did not start.
+/// Prints the saved symptom if the new one differs. A program that newly fails to start makes the result Unknown.
 fn compare_with_saved(symptom: &mut Symptom, original: &SavedCause) -> Result<(), Failure> {
     if original.has_symptom(symptom) {
         return Ok(());

@@ -1,5 +1,6 @@
 //! `schism replay`: runs a saved plan (a suite with all random choices fixed) again, once or many times. With many
-//! runs, it counts how often each anomaly recurs. Submodules replay QEMU recordings and saved crash states.
+//! runs, it counts how often each anomaly recurs. `exact` replays a run that `--record` recorded in QEMU, and
+//! `crash_state` restarts a program on the data files that `schism crash-points` saved after a simulated crash.
 
 mod crash_state;
 mod exact;
@@ -53,10 +54,10 @@ pub(crate) struct ReplayArguments {
     /// Runs of each seed; with more than one, count how often each anomaly recurs
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     times: u16,
-    /// How often the bug has shown before, such as 1/14; says what valid runs prove
+    /// The bug's earlier frequency, such as 1/14, to judge whether passing runs prove a fix
     #[arg(long, value_name = "SHOWN/RUNS")]
     rate: Option<BugRate>,
-    /// For an executor's runs: run in the plan's own directory, and show this command in the reports
+    /// Set by a parent schism process: run in the plan's directory, and show this command in the reports
     #[arg(long, hide = true, value_name = "COMMAND")]
     repeat: Option<String>,
     #[command(flatten)]
@@ -82,7 +83,6 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     arguments.result.with_reporter_in("replay", &arguments.runs, work)
 }
 
-/// Chooses the kind of replay from the input, `recorded`, and from the options.
 fn dispatch_replay(
     recorded: &RecordedRun,
     arguments: &ReplayArguments,
