@@ -1,9 +1,9 @@
-//! The `remove` fault: isolates a member, and has the others remove it as if it were dead. See `membership`.
+//! The `remove` fault: partitions a member from the cluster, and makes the others remove it as if it were dead.
 
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The plan lists candidate nodes (the *act*). The run picks the first that is removable when the fault begins.
+/// The `remove` fault. Its *act* (planned injection) lists candidates, and the run picks the first removable one.
 pub struct Remove;
 
 impl Fault for Remove {
@@ -24,7 +24,7 @@ impl Fault for Remove {
         node_selection: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster, FaultTag::CutsLinks],
-        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
+        // The configurations that `schism explore` picks from: (label, relative frequency, options in YAML).
         explore_presets: &[("remove", 12, "at: 500ms, lasting: 8s")],
     };
 

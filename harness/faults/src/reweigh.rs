@@ -1,4 +1,4 @@
-//! The `reweigh` fault: changes a member's weight, and so its share of the hash ring. See `membership`.
+//! The `reweigh` fault: changes a cluster member's weight, which sets its share of the hash ring and so of the keys.
 
 use plan::configuration::WEIGHT_MAX;
 
@@ -9,9 +9,9 @@ use super::prelude::*;
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=3;
 
 fault_options! {
-    /// Parameters of a member that gets another weight.
+    /// Parameters of a change to a member's weight.
     pub struct ReweighSpec {
-        /// Its new weight; default: 1 to 3, chosen at random.
+        /// The new weight; default: 1 to 3, chosen at random.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(range(max = WEIGHT_MAX))]
         pub weight: Option<u32>,
@@ -47,7 +47,7 @@ impl Fault for Reweigh {
         node_selection: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
-        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
+        // The configurations that `schism explore` picks from: (label, relative frequency, options in YAML).
         explore_presets: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
     };
 
@@ -62,8 +62,8 @@ impl Fault for Reweigh {
 
     fn draw(spec: &ReweighSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         membership::draw_change(&spec.nodes, cx, rng, |nodes, rng| {
-            let drawn = rng.random_range(WEIGHTS);
-            Reweighing { nodes, weight: spec.weight.unwrap_or(drawn) }
+            let random_weight = rng.random_range(WEIGHTS);
+            Reweighing { nodes, weight: spec.weight.unwrap_or(random_weight) }
         })
     }
 

@@ -1,16 +1,10 @@
 //! The `wipe` fault: kills a node, deletes its data, and restarts it with an empty directory when the fault ends.
 //!
-//! With W = 2, an acknowledged write survives the loss of one disk, but no store could keep it if a second disk were
-//! lost before the first node has caught up. So the scheduler delays a wipe while another wipe is unfinished, or while
-//! any node reports that it is behind. A wipe that is still delayed at its planned end is cancelled.
+//! A write on two replicas survives the loss of one disk, but not of a second one before the first node has *caught
+//! up*: copied its data back from other replicas. So the scheduler delays a wipe while another is unfinished, or while
+//! any node reports that it has not caught up. A wipe that is still delayed at its planned end is cancelled.
 //!
 //! A killed, paused or partitioned node does not delay a wipe, because its acknowledged writes are still on its disk.
-//!
-//! ```text
-//! requested ── free ──► killed, erased ── planned end ──► started ── caught up ──► ended
-//!     └─ held back ── free in time ──┘
-//!             └─ planned end ──► cancelled
-//! ```
 
 use std::slice::from_ref;
 
@@ -38,7 +32,7 @@ impl Fault for Wipe {
         example: "wipe: { every: 4s, lasting: 500ms }",
         node_selection: NodeSelection::ONE_DISK,
         tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk],
-        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
+        // The configurations that `schism explore` picks from: (label, relative frequency, options in YAML).
         explore_presets: &[("lost disk", 6, "every: 1200ms, lasting: 300ms")],
         ..FaultInfo::DEFAULT
     };
@@ -69,7 +63,7 @@ impl Nemesis for Wipe {
         Ok(())
     }
 
-    /// Starts the node again. Before that, checks that its directory is still empty.
+    /// Starts the node again. The fault counts as effective only if it removed files and the directory is still empty.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_killed {
             return Ok(Healed::Over);

@@ -1,8 +1,8 @@
 //! A *script* is a fixed list of client operations in a plan, which replaces the workloads' random generators.
 //!
-//! Each line has a start time, and the number of operations that must have completed before it, which preserves the
-//! order on a slow machine. Several *copies* of a script can run at once, each with its own clients and keys, to raise
-//! the chance of a violation that needs a rare order of messages.
+//! Each operation (a *line*) waits for its start time, and until a given number of operations have ended. The second
+//! condition preserves the order on a slow machine. Several *copies* of a script can run at once, each with its own
+//! clients and keys, to raise the chance of a violation that needs a rare order of messages.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -44,9 +44,9 @@ pub struct ScriptLine {
 /// A generator that replays a script. Worker number `copy * clients + client` runs one client of one copy.
 #[derive(Debug)]
 pub struct Script {
-    /// Remaining operations by worker.
+    /// The operations that each worker has yet to send.
     lines: Vec<VecDeque<Invocation>>,
-    /// Number of ended operations by copy.
+    /// For each copy, how many of its operations have ended. Workers compare this with [`ScriptLine::after`].
     ended: Vec<Arc<AtomicU64>>,
 }
 
@@ -85,6 +85,7 @@ impl Generator for Script {
 
     fn observe(&mut self, event: &Event) {
         if let (Process::Client(process), false) = (&event.process, event.kind == Kind::Invoke) {
+            // As in Jepsen, a worker's process number grows by the number of workers after an indefinite result.
             self.ended(process % self.lines.len() as u32).fetch_add(1, Relaxed);
         }
     }

@@ -17,17 +17,17 @@ const COPIES_MAX: u32 = 1000;
 pub fn validate(plan: &Plan) -> ValidationResult {
     validate_with_optional_workloads(&plan.suite).map_err(|error| error.prefixed_with("suite"))?;
     validate_clients(plan)?;
-    let mut numbers = BTreeSet::new();
+    let mut fault_numbers = BTreeSet::new();
     for (index, planned) in plan.faults.iter().enumerate() {
         let number = planned.fault;
-        if !numbers.insert(number) {
+        if !fault_numbers.insert(number) {
             bail_at!(yaml_path!["faults", index, "fault"], "duplicate fault number {number}");
         }
         planned.validate_leader(&plan.suite, yaml_path!["faults", index])?;
         planned.act.validate(&plan.suite, yaml_path!["faults", index, "act"])?;
         validate_times(plan, index, planned)?;
     }
-    // Each reconfiguration must lead to a configuration that nodes accept.
+    // Some faults change keyspace settings at run time. Apply them in order, and check that each result is valid.
     configuration::sequence(&plan.suite, &plan.faults).map_err(|(index, why)| {
         why.into_validation_error(yaml_path![
             "faults",
@@ -88,15 +88,15 @@ fn validate_clients(plan: &Plan) -> ValidationResult {
     Ok(())
 }
 
-/// Checks that each fault begins and ends within the faults phase, so that all are healed afterwards.
+/// Checks that `fault` begins and ends within the faults phase, so that the cluster is healed when that phase ends.
 fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> ValidationResult {
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;
     if fault.lasting.is_zero() {
         bail_at!(yaml_path!["faults", index, "lasting"], "must be greater than zero");
     }
-    let ends = fault.at.checked_add(fault.lasting);
-    if fault.at < begin || ends.is_none_or(|ends| ends > end) {
+    let fault_end = fault.at.checked_add(fault.lasting);
+    if fault.at < begin || fault_end.is_none_or(|time| time > end) {
         let message = format!("is not within the faults phase, which is from {begin:?} to {end:?}");
         return Err(ValidationError::at(yaml_path!["faults", index, "at"], message));
     }

@@ -1,4 +1,4 @@
-//! How a command ends: the exit code of a verdict, or the message of a failure.
+//! Converts the result of a command into what the user sees: an exit code for a verdict, or a message for an error.
 
 use checker::Verdict;
 use plan::suite::SuiteError;
@@ -7,7 +7,7 @@ use store_cli::Failure;
 
 pub(crate) fn failure_text(failure: &Failure) -> String {
     match failure.error.downcast_ref::<SuiteError>() {
-        // A `SuiteError` renders itself with a header and the line of the error.
+        // A `SuiteError` prints its own header and the offending line of the suite file, so it needs no prefix.
         Some(error) => error.to_string(),
         None => format!("error: {}", format_error_chain(&failure.error)),
     }

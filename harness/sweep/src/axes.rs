@@ -1,4 +1,5 @@
-//! Turns lists of options, such as `--r 1,2 --w 2,3`, into a sweep's `Table`, with a row for each combination.
+//! Turns lists of options, such as `--r 1,2 --w 2,3`, into a `Table` with a row for each combination. A *sweep* runs
+//! and compares these configurations, on the *bundled store* (schism's own database) or on `--target`.
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, value_parser};
@@ -10,10 +11,10 @@ use workloads::Protocol;
 
 use super::table::{Row, Table};
 
-/// How long the bundled store tries to reach a quorum, and how long a client of any server waits.
+/// How long the bundled store tries to reach a quorum. It is shorter than the time that a client waits for a reply.
 const QUORUM_TIMEOUT: &str = "200ms";
 const CLIENT_TIMEOUT_MS: u32 = 250;
-/// Default operations per second for the bundled store, and for external targets, whose clients cost more.
+/// The default operations per second. External targets get fewer, because their clients use more CPU time.
 const RATE: u32 = 1000;
 const EXTERNAL_RATE: u32 = 500;
 
@@ -42,7 +43,7 @@ pub struct Axes {
     /// An external target instead of the bundled store; see `schism targets`
     #[arg(long, conflicts_with_all = ["n", "r", "w", "quorum", "policy", "sync"])]
     target: Option<String>,
-    /// Clients of that server, such as etcd,etcd-serializable
+    /// Clients of the --target, such as etcd,etcd-serializable
     #[arg(long, value_delimiter = ',', requires = "target", value_parser = parse_variant::<Protocol>)]
     client: Vec<Protocol>,
     /// Nodes of the cluster [default: 5; with --target 3, for redis-cluster 6]
@@ -60,10 +61,10 @@ impl Axes {
             Some(target) => self.target_rows(target)?,
             None => self.store_rows()?,
         };
-        let row = |(name, row): (String, Value)| {
+        let parse_row = |(name, row): (String, Value)| {
             Ok((name, serde_yaml::from_str::<Row>(&row.to_string())?))
         };
-        let rows = rows.into_iter().map(row).collect::<Result<_>>();
+        let rows = rows.into_iter().map(parse_row).collect::<Result<_>>();
         rows.map(Table::from_rows).context("failed to combine the settings")
     }
 
@@ -76,12 +77,12 @@ impl Axes {
             if requested.is_empty() { (1..=max_n).collect() } else { requested.clone() }
         });
         let (nodes, rate) = (self.nodes.unwrap_or(max_n.max(5)), self.rate.unwrap_or(RATE));
-        let all = iproduct!(&self.policy, &self.sync, &self.quorum, &self.n, &r, &w);
-        let all = all.filter(|&(policy, _, quorum, n, r, w)| {
+        let combinations = iproduct!(&self.policy, &self.sync, &self.quorum, &self.n, &r, &w);
+        let valid = combinations.filter(|&(policy, _, quorum, n, r, w)| {
             let is_majority = quorum.is_default() && [*r, *w] == [n / 2 + 1; 2];
             *policy != Policy::Consensus || is_majority
         });
-        let rows = all.filter(|(.., n, r, w)| r.max(w) <= n).map(|(policy, sync, quorum, n, r, w)| {
+        let rows = valid.filter(|(.., n, r, w)| r.max(w) <= n).map(|(policy, sync, quorum, n, r, w)| {
             let name = [
                 Some(format!("N={n} R={r} W={w} {quorum}")),
                 (self.policy.len() > 1).then(|| policy.to_string()),

@@ -31,9 +31,9 @@ pub(super) struct ComposeTarget {
     project: Arc<Project>,
     /// The suite's `target` section, as the user wrote it.
     config: Description,
-    /// The target built from those keys, with a role (a named group of nodes) for each group of services.
+    /// The target built from `config`, with a role (a named group of nodes) for each group of services.
     inner: YamlTarget,
-    /// The nodes seen listening on a TCP port. Without a health check, they are ready only when they listen again.
+    /// The nodes that have ever listened on a TCP port. After a restart they must listen again to count as ready.
     listeners: Mutex<Vec<String>>,
 }
 
@@ -41,10 +41,11 @@ impl ComposeTarget {
     pub(super) fn new(compose: &Compose, config: &Description) -> ValidationResult<ComposeTarget> {
         reject_launch_keys(config)?;
         let project = Arc::clone(compose.project());
-        let roles = project.roles(config.client.is_some() || config.leader.is_some());
-        let mut serving =
+        let has_one_leader = config.client.is_some() || config.leader.is_some();
+        let roles = project.roles(has_one_leader);
+        let mut client_roles =
             roles.iter().filter(|role| config.client.is_some() && role.serves_clients);
-        if let Some(role) = serving.find(|role| config.port.or(role.port).is_none()) {
+        if let Some(role) = client_roles.find(|role| config.port.or(role.port).is_none()) {
             let message =
                 format!("needs `port`, because {} publishes and exposes none", role.nodes[0]);
             return Err(ValidationError::new("cluster.target", message)
@@ -67,7 +68,7 @@ impl ComposeTarget {
         })
     }
 
-    /// The ready check without a `healthcheck`: a node must listen if it declares a port, or has listened before.
+    /// Without a `healthcheck`, a node that declares a port, or has listened before, is ready only when it listens.
     fn check_listening(&self, name: &String, is_listening: bool) -> Result<()> {
         let container = self.project.container(name);
         let mut listeners = self.listeners.lock().unwrap_or_else(PoisonError::into_inner);
@@ -124,7 +125,7 @@ fn with_service(launch: Launch, service: Service) -> Launch {
         Condition::Healthy => (name, StartCondition::Healthy),
         Condition::Completed => (name, StartCondition::Completed),
     });
-    let may_flap = restart != RestartPolicy::Never && service.health_check.is_none();
+    let may_exit_while_starting = restart != RestartPolicy::Never && service.health_check.is_none();
     let start_timeout = service.health_check.as_ref().map(HealthCheck::start_timeout);
     Launch {
         command: service.options.command.clone(),
@@ -133,7 +134,7 @@ fn with_service(launch: Launch, service: Service) -> Launch {
         restart,
         restarts_max: service.restart.attempts,
         may_exit: MayExit::Any(service.may_exit),
-        min_uptime: if may_flap { STABLE_UPTIME } else { Duration::ZERO },
+        min_uptime: if may_exit_while_starting { STABLE_UPTIME } else { Duration::ZERO },
         may_be_job: service.may_be_job,
         is_workload: service.kind == Kind::Workload,
         container: Some(ContainerOptions {

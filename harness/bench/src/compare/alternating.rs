@@ -1,4 +1,4 @@
-//! Runs a baseline and a candidate (the two *sides*) alternately, so that both see the machine in the same state.
+//! Runs a baseline (*before*) and a candidate (*after*) alternately, so that both *sides* see the same machine state.
 //!
 //! A *round* is one run of each side. The runs of round 1 are in `before/0001/SUITE/RUN` and `after/0001/SUITE/RUN`.
 
@@ -11,13 +11,15 @@ use batch::subject::RunSubject;
 
 use super::ComparedRun;
 
-const SIDES: [&str; 2] = ["before", "after"];
+const BEFORE: &str = "before";
+const AFTER: &str = "after";
+const SIDES: [&str; 2] = [BEFORE, AFTER];
 
-/// The rounds of a baseline and a candidate, or of the candidate alone.
+/// The settings for running a baseline and a candidate in rounds, or the candidate alone.
 pub struct AlternatingRuns {
-    /// The baseline. `None` if only the candidate is run.
+    /// The suite or benchmark of the baseline. `None` if only the candidate is run.
     pub before: Option<RunSubject>,
-    /// The candidate.
+    /// The suite or benchmark of the candidate.
     pub after: RunSubject,
     /// The seed of each round, for both sides.
     pub seeds: Seeds,
@@ -45,18 +47,18 @@ impl AlternatingRuns {
     /// Whether the run in `directory` belongs to the baseline of a comparison stored at or below `root`.
     pub(super) fn is_baseline_below(directory: &Path, root: &Path) -> bool {
         let side = directory.ancestors().nth(3);
-        side.is_some_and(|side| side.ends_with(SIDES[0]) && side != root && side.starts_with(root))
+        side.is_some_and(|side| side.ends_with(BEFORE) && side != root && side.starts_with(root))
     }
 
     /// If the run in `directory` belongs to a candidate, returns the directory that holds both sides.
     pub(super) fn comparison_directory(directory: &Path) -> Option<&Path> {
-        directory.ancestors().nth(3).filter(|side| side.ends_with(SIDES[1]))?.parent()
+        directory.ancestors().nth(3).filter(|side| side.ends_with(AFTER))?.parent()
     }
 
     /// Runs all rounds, and calls `on_round` when one has ended.
     pub fn execute(&self, mut on_round: impl FnMut()) -> Result<()> {
-        let work = |&(round, seed): &(usize, u64)| {
-            // Each side is first in every other round, because a run may profit from the one before.
+        let run_round = |&(round, seed): &(usize, u64)| {
+            // The sides take turns to go first, because the second run may benefit from warm caches.
             [round % 2, 1 - round % 2].into_iter().try_for_each(|side| {
                 let Some(subject) = [self.before.as_ref(), Some(&self.after)][side] else {
                     return Ok(());
@@ -66,7 +68,7 @@ impl AlternatingRuns {
                 self.executor.run(&subject.job(seed, directory))?.require_verdict()
             })
         };
-        self.executor.for_each(self.seeds.iter().enumerate(), work, |_, ()| {
+        self.executor.for_each(self.seeds.iter().enumerate(), run_round, |_, ()| {
             on_round();
             Ok(())
         })

@@ -1,8 +1,8 @@
 //! One interface to the three kinds of network between nodes: Linux network namespaces ([`Fabric`]), TCP proxies on
 //! loopback ([`Relays`]), and the real network between remote machines ([`Hosts`]).
 //!
-//! This file builds the network and looks up addresses; `Links` applies faults to it. An *impairment* is delay, loss or
-//! the like, and an `Act` is one planned fault injection.
+//! This file builds the network and looks up addresses, and `network_faults` applies faults to it. An *impairment* is
+//! delay, loss or the like on a link, and an `Act` is one planned fault injection.
 
 pub(super) mod network_faults;
 
@@ -25,7 +25,7 @@ pub use sandbox::network::{fabric, relays};
 
 use crate::hosts::Hosts;
 
-/// Number of packets dropped so far, by directed pair.
+/// The number of packets dropped so far on each link, by `(from, to)`.
 pub type DroppedPackets = BTreeMap<(String, String), u64>;
 /// The packet counters of each impaired link, by `(from, to)`.
 pub type LinkStatistics = BTreeMap<(String, String), LinkCounters>;
@@ -49,10 +49,11 @@ pub(super) fn check_relay_support(act: &Act, name: &str) -> Result<()> {
         act.kind(),
         if act.links.as_ref().is_some_and(includes_clients) { " with `clients`" } else { "" }
     );
-    let visible = act.impairment.as_ref().map(relays::ensure_supported).transpose();
-    visible.map(drop).with_context(|| format!("{name} would have no effect"))
+    let support = act.impairment.as_ref().map(relays::ensure_supported).transpose();
+    support.map(drop).with_context(|| format!("{name} would have no effect"))
 }
 
+/// Returns the target's own network interfaces, or else one for each node, including support nodes that get no faults.
 fn interfaces(suite: &Suite) -> Vec<Interface> {
     if let Some(interfaces) = suite.cluster.target().info.interfaces.clone() {
         return interfaces;
@@ -87,7 +88,7 @@ impl Network {
         Hosts::connect(plan, &ports(&plan.suite), run).await.map(Network::Hosts)
     }
 
-    /// Builds namespaces if this process is sandboxed, and otherwise relays. Fails if relays cannot run the plan.
+    /// Builds namespaces if this process runs in the harness's sandbox, which permits that, and otherwise relays.
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
         if isolation::inside().is_some() {
@@ -101,8 +102,8 @@ impl Network {
             );
         }
         for (key, impairment) in plan.suite.cluster.permanent_impairments() {
-            let visible = relays::ensure_supported(&impairment);
-            visible.with_context(|| format!("cluster.{key} is not supported with relays"))?;
+            let support = relays::ensure_supported(&impairment);
+            support.with_context(|| format!("cluster.{key} is not supported with relays"))?;
         }
         for planned in &plan.faults {
             let number = planned.fault;
@@ -125,7 +126,7 @@ impl Network {
         }
     }
 
-    /// Returns the address at which the node `seen_by` reaches `node`. For a node itself, that is its listen address.
+    /// Returns the address at which the node `seen_by` reaches `node`. If they are the same, it is the listen address.
     pub fn peer_address(&self, node: &str, seen_by: &str) -> SocketAddr {
         match self {
             Network::Namespaces(fabric) => (fabric.address(node), PEER_PORT).into(),

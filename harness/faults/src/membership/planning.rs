@@ -1,10 +1,10 @@
-//! The options, validation and planning that membership changes share.
+//! Options, validation and planning for the faults that change the cluster's membership, such as `join` and `remove`.
 //!
-//! The plan lists candidate nodes in an order drawn from the seed, and the first eligible one is chosen when the fault
-//! begins. A member is destroyed only if a majority remains, and replaced only if each data centre keeps its replica
-//! count. A *spare*, which is a node outside the cluster, joins with its configured weight or its last one. If another
-//! fault was planned for a node that is a spare by then, it hits a free member instead, or has no effect. With
-//! membership faults and data centres, keys without a keyspace use `QUORUM`, so that a second data centre can join.
+//! The plan lists candidate nodes in random order, and the run picks the first eligible one when the fault begins. A
+//! member is destroyed only if a majority remains, and replaced only if each data centre keeps its replica count. A
+//! *spare* is a node outside the cluster. It joins with its configured or last weight (its share of the hash ring). If
+//! another fault targets a node that has become a spare, it hits an available member instead, or has no effect. In
+//! suites with data centres, keys without a keyspace use `QUORUM`, so that a second data centre can join.
 
 use plan::configuration::Configuration;
 use plan::suite::yaml_path;
@@ -22,7 +22,7 @@ fault_options! {
     pub struct MemberSpec {}
 }
 
-/// Rejects `nodes` if none of them has a role with membership commands. `path` locates the fault in the suite file.
+/// Rejects `nodes` if the target has no commands to add or remove any of them. `path` locates the fault in the suite.
 pub(crate) fn validate_nodes(
     nodes: &[String],
     suite: &Suite,
@@ -46,7 +46,7 @@ pub(crate) fn require_spare(suite: &Suite, path: &[PathSegment]) -> ValidationRe
     Ok(())
 }
 
-/// Refuses a keyspace in which one member may hold all copies of an acknowledged write.
+/// Rejects a keyspace in which one member may hold all copies of an acknowledged write: losing it would lose the write.
 pub(crate) fn require_two_copies(suite: &Suite) -> ValidationResult {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
     let is_unsafe = |keyspace: &&String| {
@@ -63,16 +63,17 @@ pub(crate) fn overlaps_membership_change(cx: &DrawContext<'_>) -> bool {
     cx.planned.iter().any(|other| other.act.changes_members() && cx.may_overlap(other))
 }
 
-/// Plans one change, unless it would overlap another. `act` builds it from the shuffled `selected_nodes`, or all nodes.
+/// Plans one change, unless it would overlap another. `build_act` gets the candidates (`selected_nodes`, or all nodes
+/// if that is empty) in random order, and returns the *act*: the injection as the plan stores it.
 pub(crate) fn draw_change<A>(
     selected_nodes: &[String],
     cx: &DrawContext<'_>,
     rng: &mut ChaCha8Rng,
-    act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> A,
+    build_act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> A,
 ) -> Vec<TimedAct<A>> {
     if overlaps_membership_change(cx) {
         return Vec::new();
     }
     let candidates = shuffled(&cx.suite.nodes_or_all(selected_nodes), rng);
-    vec![cx.for_whole_period(act(candidates, rng))]
+    vec![cx.for_whole_period(build_act(candidates, rng))]
 }

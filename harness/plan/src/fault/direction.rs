@@ -1,4 +1,4 @@
-//! Narrows a network fault to the packets that its nodes send, or to those that they receive.
+//! Limits a network fault to one direction. The result is a [`Grudge`], Jepsen's term for a set of directed links.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,17 +10,17 @@ use crate::grudge::Grudge;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Direction {
-    /// Those that they receive.
+    /// Packets that the nodes receive.
     Inbound,
-    /// Those that they send.
+    /// Packets that the nodes send.
     Outbound,
-    /// Both kinds.
+    /// Packets in both directions.
     #[default]
     Both,
 }
 
 impl Direction {
-    /// Whether this is the default, which files omit.
+    /// Whether this is `Both`, the default, which is omitted when a suite or plan is written.
     pub fn is_both(&self) -> bool {
         *self == Direction::Both
     }
@@ -34,7 +34,7 @@ impl Direction {
         }
     }
 
-    /// Restricts a two-sided partition to this direction, as seen from the side of `node` (default: the smaller side).
+    /// Keeps only this direction of a two-sided partition, as seen from `node`'s side (default: the smaller side).
     pub(super) fn restrict_partition(self, links: Grudge, node: Option<&str>) -> Grudge {
         let Some(node) = node.or(most_affected_node(&links)).filter(|_| !self.is_both()) else {
             return links;

@@ -1,11 +1,11 @@
-//! The planning code that all faults share: their timing, and the random choice ("drawing") of nodes and links.
+//! The planning code that all faults share. It *draws* their times, nodes and links: it chooses them at random.
 //!
 //! ```text
 //! FaultSpec (suite) -draw(seed)-> Act (plan) -> Nemesis (run)
 //! ```
 //!
-//! An [`Act`] is one concrete injection, such as "kill n2", as stored in the plan. Each kind of fault implements
-//! [`Fault`], and is looked up by name in the registry.
+//! A suite (a test definition) asks for a kind of fault. Drawing turns that into [`Act`]s: concrete injections, such as
+//! "kill n2", which the plan stores. At run time a `Nemesis` carries out each act. Each kind implements [`Fault`].
 
 mod act;
 mod affected;
@@ -45,19 +45,19 @@ use crate::schedule::PlannedFault;
 use crate::suite::Suite;
 pub use crate::{fault_options, impl_affected};
 
-/// The context in which a fault is drawn.
+/// What a fault needs to know to draw its acts for one window of time.
 pub struct DrawContext<'a> {
     /// The suite that is being planned.
     pub suite: &'a Suite,
-    /// The faults that are already planned, whose reserved nodes this one must avoid.
+    /// The faults that are already planned. Some reserve their nodes, which this fault must then avoid.
     pub planned: &'a [PlannedFault],
-    /// The window of time for which the fault is drawn.
+    /// The period that the fault's timing options have selected. The acts are placed within it.
     pub window: FaultPeriod,
     /// Whether the fault's nodes depend on which node is the leader, so that it may hit any node at run time.
     pub follows_leader: bool,
 }
 
-/// An act with its time within the window it was drawn for.
+/// An act, with its start and duration within [`DrawContext::window`].
 pub struct TimedAct<A = Act> {
     /// The offset from the start of the window.
     pub after: Duration,

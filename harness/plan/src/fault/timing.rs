@@ -1,8 +1,8 @@
 //! When a fault begins and how long it lasts, and the macro that adds these options to every fault.
 //!
-//! A fault has one of three keys. With `every` it repeats at random times. With `at` it occurs once, at a fixed offset
-//! into the faults phase. With `after-operations` it occurs once, when clients have invoked that many operations, which
-//! is the same point of the workload on fast and slow machines.
+//! A fault in a suite sets one of three keys. With `every` it repeats at random times. With `at` it occurs once, at a
+//! fixed offset into the *faults phase*, which follows the warm-up. With `after-operations` it occurs once, when
+//! clients have invoked that many operations, which is the same point of the workload on fast and slow machines.
 
 use std::time::Duration;
 
@@ -18,11 +18,11 @@ const LASTING_MIN: Duration = Duration::from_millis(1);
 /// The shortest mean time from the start of one fault to the start of the next.
 const PERIOD_MIN: Duration = Duration::from_millis(10);
 
-/// Declares a fault's options struct: the given fields, plus the common options for its nodes and timing, which
-/// its method `common` returns. It derives serde and the schema, so a field can have `#[serde(default = "function")]`.
+/// Declares a fault's options struct. It has the given fields, and the options for nodes and timing that all faults
+/// share. It derives the serde and schemars traits, so a field can have `#[serde(default = "function")]`.
 ///
-/// If a given field holds node selectors, name it after the struct: `selector: peers` for a list, or `selectors:
-/// groups` for a list of lists. This is a macro because `#[serde(flatten)]` would lose the positions of errors.
+/// If a field holds node selectors (such as `n1` or `leader`), add `selector: FIELD` after the struct for a list, or
+/// `selectors: FIELD` for a list of lists. A shared struct with `#[serde(flatten)]` would lose the positions of errors.
 ///
 /// ```text
 /// fault_options! {
@@ -63,11 +63,11 @@ macro_rules! fault_options {
             #[serde(default, with = "::plan::suite::maybe_duration", skip_serializing_if = "Option::is_none")]
             #[schemars(with = "::plan::schema::values::DurationText")]
             pub every: Option<std::time::Duration>,
-            /// Or a fixed start time, relative to the start of the faults phase.
+            /// Fixed start time, relative to the start of the faults phase.
             #[serde(default, with = "::plan::suite::maybe_duration", skip_serializing_if = "Option::is_none")]
             #[schemars(with = "::plan::schema::values::DurationText")]
             pub at: Option<std::time::Duration>,
-            /// Or the number of operations of the run after which the fault begins.
+            /// Number of client operations after which the fault begins.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub after_operations: Option<u64>,
             /// Mean duration.
@@ -133,12 +133,12 @@ pub struct FaultPeriod {
     pub at: Duration,
     /// The length of the period.
     pub lasting: Duration,
-    /// The number of client operations after which it begins early.
+    /// If set, the fault begins as soon as clients have invoked this many operations, but no later than `at`.
     pub after_operations: Option<u64>,
 }
 
 impl FaultTiming {
-    /// Draws the periods in which one fault entry is active. All of them end within the faults phase.
+    /// Chooses the periods (*windows*) in which one fault of the suite is active. All end within the faults phase.
     pub(crate) fn draw_windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
         let (begin, end) = (phases.warm_up, phases.warm_up + phases.faults);
         let FaultTiming { every, at, after_operations, lasting } = self;

@@ -1,11 +1,11 @@
-//! Automatic scaling: from the load of a cluster to the decision to add or remove a member.
+//! Autoscaling of the bundled store: measures the load of a cluster, and decides whether to add or remove a member.
 //!
 //! ```text
 //! INFO of each member -parse-> LoadReport -LoadMeter::observe-> Observation -Autoscaler::decide-> Decision
 //! ```
 //!
-//! This module has no clock and does no I/O. Its callers, `schism scale` and runs of a suite, poll each member with the
-//! command `INFO`, pass in the current time, and carry out the decision.
+//! This module has no clock and does no I/O. Its callers (`schism scale`, and test runs that enable scaling) send each
+//! member the Redis-style command `INFO`, pass in the replies and the current time, and carry out the decision.
 
 mod decision;
 mod load;

@@ -24,11 +24,11 @@ pub type NodesByLocation = BTreeMap<String, Vec<String>>;
 impl Suite {
     /// Returns the data centre and rack of a node. Both are empty if the suite names none.
     pub fn site(&self, node: &str) -> Site {
-        let place = |places: &NodesByLocation| {
-            let place = places.iter().find(|(_, nodes)| nodes.iter().any(|name| name == node));
-            place.map_or_default(|(name, _)| name.clone())
+        let name_in = |locations: &NodesByLocation| {
+            let found = locations.iter().find(|(_, nodes)| nodes.iter().any(|it| it == node));
+            found.map_or_default(|(name, _)| name.clone())
         };
-        Site { datacentre: place(&self.cluster.datacentres), rack: place(&self.cluster.racks) }
+        Site { datacentre: name_in(&self.cluster.datacentres), rack: name_in(&self.cluster.racks) }
     }
 
     /// Returns the data centres and racks of all nodes.
@@ -49,13 +49,13 @@ impl Suite {
         }
     }
 
-    /// Returns the links between data centres with their impairment, if the suite sets `wan`.
+    /// Returns the links between data centres with their impairment (such as delay), if the suite sets `wan`.
     pub fn wan(&self) -> Option<Impaired> {
         let centres: Vec<Vec<String>> = self.cluster.datacentres.values().cloned().collect();
         Some(Impaired { links: Grudge::split(&centres), how: self.cluster.wan? })
     }
 
-    /// Returns all links between nodes with their permanent impairment, if they have one.
+    /// Returns the links between all pairs of nodes with their impairment, if the suite sets `lan`.
     pub fn lan(&self) -> Option<Impaired> {
         self.cluster.lan.map(|how| Impaired { links: Grudge::shatter(&self.node_names()), how })
     }
@@ -68,13 +68,13 @@ impl ClusterSpec {
         all.into_iter().filter_map(|(key, impairment)| Some((key, impairment?)))
     }
 
-    /// Removes the last node, and its data centre if it was the last one there.
+    /// Removes the node with the highest number, and its data centre or rack if that becomes empty.
     pub fn remove_last_node(&mut self) {
         let last = format!("n{}", self.nodes);
         self.nodes -= 1;
         self.hosts.remove(&last);
-        for places in [&mut self.datacentres, &mut self.racks] {
-            places.retain(|_, nodes| {
+        for locations in [&mut self.datacentres, &mut self.racks] {
+            locations.retain(|_, nodes| {
                 nodes.retain(|node| *node != last);
                 !nodes.is_empty()
             });
@@ -82,7 +82,7 @@ impl ClusterSpec {
     }
 }
 
-/// Divides the `replicas` of a key among the data centres, as evenly as their nodes allow.
+/// Deals the `replicas` of a key to the data centres in turn, skipping those that have one on each node already.
 pub fn spread_replicas(datacentres: &NodesByLocation, replicas: usize) -> BTreeMap<&str, usize> {
     let rounds = datacentres.values().map(Vec::len).max().unwrap_or(0);
     let turns = (0..rounds)
@@ -116,11 +116,11 @@ pub fn validate(suite: &Suite) -> ValidationResult {
 /// Rejects invalid names of data centres or racks, unknown nodes, and nodes that are listed twice.
 fn validate_locations(
     suite: &Suite,
-    places: &NodesByLocation,
+    locations: &NodesByLocation,
     path: &[PathSegment],
 ) -> ValidationResult {
-    let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
-    for (name, nodes) in places {
+    let mut location_of: BTreeMap<&String, &String> = BTreeMap::new();
+    for (name, nodes) in locations {
         let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
         if !is_plain || !(1..=64).contains(&name.len()) {
             bail_at!(path, "a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
@@ -131,7 +131,7 @@ fn validate_locations(
         }
         require_known_nodes(suite, nodes, &path)?;
         for (index, node) in nodes.iter().enumerate() {
-            if let Some(other) = place_of.insert(node, name) {
+            if let Some(other) = location_of.insert(node, name) {
                 let message = format!("node `{node}` is in `{other}` already");
                 return Err(ValidationError::at(&[&path[..], &[index.into()]].concat(), message));
             }

@@ -1,5 +1,5 @@
-//! Normalizes a parsed suite by unsetting the optional keys whose value equals their default. Some checks are enabled
-//! by a key being set, such as that tombstones were removed, and spelling out a default must not enable them.
+//! Normalizes a parsed suite by unsetting the optional keys whose value equals their default. Setting some keys enables
+//! a check: `reap-every`, for example, requires that tombstones get removed. Writing down a default must not do that.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::{ClusterSpec, Suite, store_options};
 use crate::targets::{Capability, DEFAULT_PORT, TargetSpec};
 
 impl Suite {
-    /// Unsets the keys that have their default, unless that depends on the target's capabilities.
+    /// Unsets the keys that equal their default, except those that `unset_defaults_of_target` handles.
     pub(super) fn unset_defaults(&mut self) {
         self.expect_recovery.take_if(|is_expected| *is_expected);
         if let Some(record) = &mut self.record {
@@ -19,7 +19,7 @@ impl Suite {
         self.cluster.unset_store_defaults();
         let bundled_store = TargetSpec::Named(store_options::BUNDLED_STORE_NAME.into());
         self.cluster.target.take_if(|spec| *spec == bundled_store);
-        // Keep the port if the target inherits one, because then the default value overrides that.
+        // If the target inherits a port from `like` or a Compose file, `port` overrides it, and so must stay.
         if let Some(TargetSpec::Described(target)) = &mut self.cluster.target
             && target.like.is_none()
             && target.compose.is_none()

@@ -1,4 +1,4 @@
-//! Semantic validation of a parsed suite (a test definition).  Each error has the YAML path of the invalid value.
+//! Semantic validation of a parsed suite (a test definition). Each error has the YAML path of the invalid value.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -61,7 +61,7 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> ValidationResult {
 
 /// Revalidates a valid suite after its faults or phases have changed.
 pub fn validate_faults(suite: &Suite) -> ValidationResult {
-    // Skip the slow `Target::validate` for targets with a built-in client protocol: they never reject faults.
+    // This calls the slow `Target::validate`, which rejects faults only for targets without a built-in protocol.
     if suite.cluster.target().info.protocol.is_none() {
         validate_nodes(suite)?;
     }
@@ -70,6 +70,7 @@ pub fn validate_faults(suite: &Suite) -> ValidationResult {
     validate_fault_entries(suite)
 }
 
+/// Validates each extra workload that `schism explore` may pick, as if it were the suite's only workload.
 fn validate_explore_workloads(suite: &Suite) -> ValidationResult {
     suite.explore_workloads.iter().enumerate().try_for_each(|(index, entry)| {
         let (workloads, explore_workloads) = (vec![entry.clone()], Vec::new());
@@ -80,7 +81,7 @@ fn validate_explore_workloads(suite: &Suite) -> ValidationResult {
     })
 }
 
-/// Checks all that is needed to start the cluster.
+/// Validates the keys that are needed to start the cluster: the suite's name, its target and its nodes.
 pub fn validate_cluster(suite: &Suite) -> ValidationResult {
     let name = &suite.suite;
     if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
@@ -139,6 +140,7 @@ fn validate_nodes(suite: &Suite) -> ValidationResult {
     cluster.target().validate(suite)
 }
 
+/// Returns why `abandon: share` is invalid. Clients disconnect before the reply to that fraction of their updates.
 fn abandon_error(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
     match workload.without_command() {
         _ if !(0.0..=1.0).contains(&share) => Some("must be from 0 to 1"),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{NodeGroup, NodeKind};
 
-/// What a node waits for in another one before its first start.
+/// The state that a dependency must reach before the node that depends on it first starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum StartCondition {
@@ -17,7 +17,7 @@ pub enum StartCondition {
     Started,
     /// It has passed its health check.
     Healthy,
-    /// All nodes of its role are healthy, and the role's `setup` has run. A job has completed.
+    /// All nodes of its role are healthy, and the role's `setup` has run. For a job, it has completed.
     Ready,
     /// It is a job, and has exited with code 0.
     Completed,
@@ -31,27 +31,27 @@ pub enum RestartPolicy {
     #[default]
     #[serde(alias = "no")]
     Never,
-    /// Unless its exit code was 0.
+    /// It is restarted unless its exit code was 0.
     OnFailure,
-    /// After every exit.
+    /// It is restarted after every exit.
     Always,
 }
 
-/// The exits that are no violation, if a restart follows. A signal is always one.
+/// Which exits are tolerated if the node is restarted. Death by a signal never is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "expected true, false, or a list of exit codes")]
 pub enum MayExit {
-    /// With any exit code but those by which a shell reports a crash, or with none.
+    /// `true` tolerates all exit codes except a shell's codes for a crash; `false` none.
     Any(bool),
-    /// With these exit codes.
+    /// Tolerates these exit codes.
     Codes(Vec<u8>),
 }
 
-/// How a shell reports that its child has died of SIGILL, SIGABRT, SIGBUS, SIGFPE or SIGSEGV.
+/// The exit codes (128 + signal) of a shell whose child has died of SIGILL, SIGABRT, SIGBUS, SIGFPE or SIGSEGV.
 const CRASH_CODES: [i32; 5] = [132, 134, 135, 136, 139];
 
 impl MayExit {
-    /// Whether an exit with `code` is no violation.
+    /// Whether an exit with `code` is tolerated, rather than reported as a crash.
     pub fn allows(&self, code: i32) -> bool {
         match self {
             MayExit::Any(is_allowed) => *is_allowed && !CRASH_CODES.contains(&code),
@@ -60,10 +60,11 @@ impl MayExit {
     }
 }
 
-/// The condition to wait for in each node or role, by its name.
+/// Maps the name of a node or role to the state that it must reach.
 pub type Dependencies = BTreeMap<String, StartCondition>;
 
-/// Returns each node's dependencies. If `declared` returns `None` for a node, it waits for all earlier groups.
+/// Returns the nodes that each node waits for. `declared` returns a node's `depends-on`. A node without one waits until
+/// all groups that precede its own in `groups` are ready.
 pub fn resolve_dependencies(
     groups: &[NodeGroup],
     declared: &dyn Fn(&str) -> Option<Dependencies>,
@@ -81,17 +82,18 @@ pub fn resolve_dependencies(
     require_acyclic(&resolved).map(|()| resolved)
 }
 
+/// Replaces each role in `declared` with its nodes. `Ready` applies to a whole role, even if one node is named.
 fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependencies, String> {
     let mut nodes = Dependencies::new();
     for (name, condition) in declared {
-        let owner = groups.iter().find(|group| group.contains(&name));
-        let Some(group) = owner.or(groups.iter().find(|group| group.name == name)) else {
+        let group_of_node = groups.iter().find(|group| group.contains(&name));
+        let Some(group) = group_of_node.or(groups.iter().find(|group| group.name == name)) else {
             return Err(format!("`{name}`, which is neither a role nor a node"));
         };
         if condition == StartCondition::Completed && group.kind != NodeKind::Job {
             return Err(format!("the completion of `{name}`, which is not a job"));
         }
-        if owner.is_some() && condition != StartCondition::Ready {
+        if group_of_node.is_some() && condition != StartCondition::Ready {
             nodes.insert(name, condition);
         } else {
             nodes.extend(group.nodes.iter().map(|node| (node.clone(), condition)));

@@ -2,9 +2,9 @@
 //!
 //! ```text
 //! target: etcd                          a built-in or registered target
-//! target: { like: etcd, program: … }    the same with other settings
-//! target: { start: […], ready: … }      a server of one's own
-//! target: { schism: { sync: … } }       the bundled store, with its options
+//! target: { like: etcd, program: … }    that target, with some keys overridden
+//! target: { start: […], ready: … }      a server that the suite describes in full
+//! target: { schism: { sync: … } }       the bundled store (schism's own database), with its options
 //! ```
 //!
 //! Commands and files are Jinja templates: `{{ip}}` is the node's address, and `members` lists all nodes.
@@ -81,7 +81,7 @@ pub struct Description {
     /// Selects the bundled store, with these options.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schism: Option<StoreOptions>,
-    /// A Compose file that describes the nodes, or a map with `file` and what its services do in the test.
+    /// A Compose file that describes the nodes, or a map with that `file` and the purpose of its services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compose: Option<compose::Compose>,
     /// The executable, as in `{ like: etcd, program: /opt/etcd }`.
@@ -93,8 +93,7 @@ pub struct Description {
     /// The data directory in the image. Default: the image's volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<String>,
-    /// A command that runs on this machine, with network access, before every run, replay and
-    /// benchmark. It is not a template.
+    /// A command (no template) that runs on this machine, with network access, before every run, replay and benchmark.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub build: Vec<String>,
     /// The command that starts a node, as a list of arguments.
@@ -107,8 +106,7 @@ pub struct Description {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     pub stop_signal: Option<StopSignal>,
-    /// How long `restart` waits for a clean shutdown. Default: `30s`, but one or two minutes in
-    /// built-in targets.
+    /// How long the `restart` fault waits for a clean shutdown. Default: `30s`; 1 or 2 minutes in built-in targets.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub stop_timeout: Option<Duration>,
@@ -124,26 +122,25 @@ pub struct Description {
     /// The port for clients. Default: 7000, but with `compose` one that the service publishes or exposes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
-    /// Further ports that must be free on remote hosts.
+    /// The server's other ports, which must be free on remote hosts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_ports: Vec<u16>,
     /// A check that the node serves clients. By default it must accept a connection.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Check>")]
     pub ready: Option<Check>,
-    /// A check that the node is the leader, which runs throughout a test. A fault of the leader must
-    /// last longer than the check takes. Built-in clients other than `s3` need none.
+    /// A check that the node is the leader; it is polled throughout a test. A fault aimed at the leader must last
+    /// longer than one check. Built-in clients other than `s3` need no such check.
     #[serde(default, with = "singleton_map", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<Check>")]
     pub leader: Option<Check>,
-    /// A command that forms the cluster. It runs once all nodes are ready, with the variables of `n1`.
+    /// A command that forms the cluster. It runs when all nodes are ready, with `n1`'s template variables.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub setup: Vec<String>,
-    /// When a node that has exited by itself is started again: `never` (the default), `on-failure` or
-    /// `always`.
+    /// When a node that exited by itself is started again: `never` (default), `on-failure` or `always`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<RestartPolicy>,
-    /// Whether an exit that `restart` follows is no violation, or the exit codes for which that holds.
+    /// Whether a node may exit if `restart` starts it again: `true`, `false`, or the allowed exit codes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub may_exit: Option<MayExit>,
     /// A command that runs after each start of a node, and is repeated until it succeeds.
@@ -198,15 +195,14 @@ pub struct Description {
     /// Whether each node has its own `/tmp`. Default: only with `roles`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private_tmp: Option<bool>,
-    /// Regular expressions. A matching line of a node's log makes the run invalid, even during a fault
-    /// or shutdown.
+    /// Regular expressions. A matching line of a node's log makes the run invalid, even during a fault or shutdown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fail_on_log: Vec<String>,
     /// The commands behind the faults `join`, `leave`, `remove` and `replace`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<MembershipCommands>,
-    /// Admin commands by name, for `command: { action: NAME }`. Scenarios and `explore` run them on any
-    /// node at any time.
+    /// Admin commands by name, for `command: { action: NAME }`. Scenarios and `explore` run them on any node at any
+    /// time.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub actions: BTreeMap<String, Vec<String>>,
 }

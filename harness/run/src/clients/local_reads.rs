@@ -1,21 +1,21 @@
 //! Handles clients that cannot do *local reads*, which return one replica's own copy of a key (`read-replica`).
 //!
-//! Ordinary reads then take their place. These can show a lost write, but not that replicas agree, so convergence is
-//! not checked. If the suite asks for that check, the verdict is Unknown; otherwise the report notes it.
-//! Either is recorded as a `Limits` note: a history event that lists what the run could not check.
+//! The harness then sends ordinary reads. These can show a lost write, but not that replicas agree (*convergence*). If
+//! the suite asks for that check, the verdict is Unknown; otherwise the report lists it as not checked. Both cases are
+//! recorded in a `Limits` *note*: a history event that says what the run could not check.
 
 use checker::notes::Limits;
 use checker::{Budget, Finding, Gap, History, Property, Reason, ReplicaReads};
 use plan::Plan;
 
-/// The prefix of the error with which a client declines an operation that it does not support.
+/// The prefix of the error with which a client declines an operation. Code 10 means "not supported" in its protocol.
 pub(crate) const NOT_SUPPORTED: &str = "error 10:";
 /// The prefix of the error of a node that is not a replica of the key.
 pub(crate) const NOT_A_REPLICA: &str = "NOTREPLICA";
-/// The `version` in the history that marks an ordinary read which was sent in place of a local read.
+/// The value of a read's `version` field in the history if it was an ordinary read, sent in place of a local read.
 pub(crate) const INFERRED_VERSION: &str = "INFERRED from an ordinary read";
 
-/// The `version` that marks an ordinary read which a partitioned node could only answer from its own copy.
+/// The `version` of an ordinary read of a partitioned node, which can only have returned its own copy.
 pub(crate) const ISOLATED_READ_VERSION: &str = "isolated read";
 
 const NOT_COMPARED: &str = "the replicas were not compared, because the client has no local reads";
@@ -38,16 +38,16 @@ pub(crate) fn unknown_replicas_note(
     }
 }
 
-/// Returns a history note that `keyspace` has no local reads. `is_required`: the suite names a checker that needs them.
+/// Returns a note that `keyspace` has no local reads. If the suite requires them, the note makes the verdict Unknown.
 pub(crate) fn unsupported_note(keyspace: &str, is_required: bool) -> Limits {
-    let gap = if is_required {
+    let limitation = if is_required {
         Reason::NoLocalReads.because(NOT_COMPARED).into()
     } else {
         Gap::scope(format!(
             "{keyspace}: convergence, because the client has no local reads; each `read-replica` was an ordinary read"
         ))
     };
-    Limits { no_local_reads: Some(keyspace.to_owned()), ..Limits::from(gap) }
+    Limits { no_local_reads: Some(keyspace.to_owned()), ..Limits::from(limitation) }
 }
 
 /// Returns the keyspaces whose local reads are missing or unusable, according to the notes in `history`.

@@ -1,9 +1,9 @@
-//! Checks at the end of a run that the cluster is available again. A probe is a read or update that the harness sends
-//! for this purpose, and retries until `timeouts.recovery`. Its outcome is noted in the history.
+//! Checks at the end of a run that the cluster is available again. A *probe* is a read or update that the harness sends
+//! for this purpose, and retries until `timeouts.recovery`. The history records whether it succeeded.
 //!
-//! Probes follow the final reads, because an update could overwrite the trace of a lost write, and a read could repair
-//! a replica. The probe itself is recorded as an operation, and so checked, only if the clients have completed none of
-//! its kind since the last fault. An update is recorded only if the workload also has no final reads.
+//! Probes follow the *final reads* of all data, because an update could hide a lost write, and a read could repair a
+//! replica. The checkers see a probe only if the clients have completed no operation of its *kind* (such as read or
+//! update) since the last fault. They see an update only if, in addition, the workload has no final reads.
 
 mod former_service;
 mod silent_nodes;
@@ -32,7 +32,7 @@ use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
 
 /// How many keys of each workload are read again, so that several sets of replicas take part.
 const REREAD_KEYS: usize = 8;
-/// How often the nodes are retried after the deadline, if they have served clients since the faults.
+/// How many more times each node is tried after the deadline, if the nodes have served clients since the faults.
 const EXTRA_ROUNDS: usize = 8;
 
 /// Sends the probes of one workload.
@@ -48,11 +48,11 @@ struct Prober<'a, 'r> {
     sampler: OperationSampler,
     /// The nodes to probe, of which at least one must succeed.
     nodes: Vec<NodeEndpoint>,
-    /// The members that the workload's `placement` keeps its clients from using.
+    /// The members that are not probed, because the workload's `placement` keeps its clients away from them.
     excluded_nodes: Vec<NodeEndpoint>,
     /// The members that the workload's clients may use.
     client_nodes: BTreeSet<String>,
-    /// The nodes whose last probe of a function was preceded by setup updates.
+    /// The nodes that got preparatory updates before their last probe of a function, such as a write before a `cas`.
     prepared_nodes: BTreeSet<String>,
     /// The nodes that have not answered the probes of this or an earlier workload at all.
     silent_nodes: &'a mut BTreeSet<String>,
@@ -88,7 +88,7 @@ enum Outcome {
 struct FailedProbe {
     node: String,
     key: String,
-    /// `None`: the node answered, but changed nothing, as for a lock that is still held.
+    /// The error, or `None` if the node answered but changed nothing, as when a lock is still held.
     error: Option<String>,
 }
 
@@ -109,12 +109,12 @@ pub(crate) async fn probe_availability(
     let mut silent_nodes = BTreeSet::new();
     for (index, workload) in run.clients.workloads.clone().into_iter().enumerate() {
         let (mut nodes, mut others) = supervisor.members_by_placement(&plan.suite.workloads[index]);
-        let placed = nodes.iter().map(|(name, _)| name.clone()).collect();
+        let client_nodes = nodes.iter().map(|(name, _)| name.clone()).collect();
         // The leader may have moved away from the nodes that the clients are pinned to.
         if plan.suite.cluster.supports(Capability::Leader) {
             nodes.append(&mut others);
         }
-        // A scripted run has used up its operations, so its probes need a new generator.
+        // A script (a fixed list of operations) is used up by now, so `None` makes the sampler create a new generator.
         let generator = plan.script.is_empty().then(|| Arc::clone(&generators[index]));
         let workload_history = WorkloadHistory::new(&*workload, history);
         let mut kinds = workload_history.kinds();
@@ -123,13 +123,13 @@ pub(crate) async fn probe_availability(
                 kinds.extend(OperationSampler::new(plan, index, None).sample_kinds_until(&kind));
             }
         }
-        // Without faults there is nothing to recover from, so the clients' last successes make most probes needless.
+        // Without faults, and with every kind of operation still succeeding, only the silent nodes need a probe.
         let stats = run.availability.stats_of(&*workload);
         let is_served = |kind| {
             workload_history.succeeded_after_faults(kind)
                 && stats.by_kind.get(kind).is_none_or(|series| series.cluster.is_serving)
         };
-        let has_evidence = !workload_history.has_faults()
+        let is_known_available = !workload_history.has_faults()
             && !plan.suite.must_recover
             && kinds.iter().all(is_served);
         let mut prober = Prober {
@@ -144,13 +144,13 @@ pub(crate) async fn probe_availability(
             stats,
             nodes,
             excluded_nodes: others,
-            client_nodes: placed,
+            client_nodes,
             prepared_nodes: BTreeSet::new(),
             silent_nodes: &mut silent_nodes,
             timeout: plan.suite.workloads[index].timeout,
         };
         let (reads, kinds) = (prober.earlier_reads(), kinds_to_probe(&kinds));
-        if has_evidence {
+        if is_known_available {
             prober.probe_silent_nodes(&per_node_requests(&reads, &kinds), |_, _, _| false).await?;
         } else {
             prober.probe_all(&reads, &kinds).await?;

@@ -2,7 +2,7 @@
 
 use tokio::signal::unix::{SignalKind, signal};
 
-/// SIGINT or SIGTERM arrived.
+/// The error with which a run ends on a signal. Its text is "interrupted" for SIGINT, and "terminated" for SIGTERM.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Interrupted(pub(crate) &'static str);

@@ -1,4 +1,4 @@
-//! The references that all phases of a run share.
+//! `RunContext`, which gives every phase of a run (such as warm-up or faults) access to its plan, clients and outputs.
 
 use anyhow::Result;
 use checker::notes::Phase;
@@ -20,13 +20,13 @@ pub struct RunContext<'r> {
     pub clients: &'r Clients,
     /// Where the history and the logs go.
     pub directory: &'r RunDirectory,
-    /// Shows phases and notes to the user.
+    /// Shows the current phase and progress messages to the user.
     pub progress: &'r ProgressDisplay,
     /// Writes the history.
     pub recorder: &'r Recorder,
     /// Tracks availability: which nodes have answered which operations.
     pub availability: &'r AvailabilityTracker,
-    /// Set if the cluster was started by `schism up`, so that its faults come from the control socket.
+    /// Set in an interactive `schism up`, where the user requests faults through a control socket instead of a plan.
     pub session: Option<&'r LiveSession>,
 }
 

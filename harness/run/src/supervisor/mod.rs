@@ -1,5 +1,5 @@
-//! Supervises the nodes throughout a run: restarts them by their policies, records their crashes, promotes a new
-//! primary where servers cannot, and waits for elections and membership changes.
+//! Supervises the nodes throughout a run: restarts them by their restart policies, records their crashes, and waits for
+//! elections and membership changes. For servers that elect no leader, it also promotes a new primary (*failover*).
 
 pub mod assertions;
 mod captures;
@@ -63,7 +63,7 @@ impl<'r> Supervisor<'r> {
         Supervisor { run, cluster, scheduler, elections, failovers }
     }
 
-    /// Does the periodic work while faults may be active.
+    /// Supervises the nodes, and advances the active faults and failovers. The run calls this periodically.
     pub(crate) async fn poll(&mut self) -> Result<()> {
         self.supervise().await?;
         self.scheduler.poll(&mut self.cluster).await?;
@@ -95,11 +95,12 @@ impl<'r> Supervisor<'r> {
                 ProgressDisplay::warn(&text);
             }
         }
+        // An unclean shutdown is no violation, but a *gap*: a reason why the verdict is unknown.
         let mut unclean = self.cluster.take_unclean_shutdowns().into_iter();
         unclean.try_for_each(|gap| self.run.recorder.record_gap(gap))
     }
 
-    /// Restarts the nodes that have exited on a corrupted file. Returns whether any node was restarted.
+    /// Replaces the data of nodes that exited on a corrupted file, and restarts them. Returns whether there were any.
     pub(crate) async fn replace_corrupted_disks(&mut self) -> Result<bool> {
         self.scheduler.replace_corrupted_disks(&mut self.cluster).await
     }
@@ -127,7 +128,7 @@ impl<'r> Supervisor<'r> {
         self.elections.finish(&self.run.plan.suite)
     }
 
-    /// Waits until the nodes follow the primary, or until `deadline`.
+    /// Waits until every running node replicates from its primary, or until `deadline`.
     pub(crate) async fn await_failover(&mut self, deadline: Instant) -> Result<()> {
         while self.is_failing_over() && Instant::now() < deadline {
             self.supervise().await?;
@@ -137,7 +138,7 @@ impl<'r> Supervisor<'r> {
         Ok(())
     }
 
-    /// Waits for the membership changes and commands in progress. Returns the reason if they exceed `timeout`.
+    /// Waits for membership changes and commands that outlast their planned end. Returns a message after `timeout`.
     pub(crate) async fn await_overdue_faults(
         &mut self,
         timeout: Duration,

@@ -1,5 +1,6 @@
-//! Reads back all data of a server that was restarted on a crash state (the files that a crash could leave).
-//! `FinalReadRule` decides which reads to send and when to retry, as in a normal run. This file sends them.
+//! Reads back all data of a server that was restarted on a crash state (the files that a crash could leave). These are
+//! the *final reads*: `FinalReadRule` decides which to send and when to retry, as in a normal run, and `shell::execute`
+//! sends them through the `FinalReader` below. To *drain* a queue is to dequeue until it is empty.
 
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use super::server::Server;
 use super::verification::CheckStopped;
 
 impl Server {
-    /// Runs the final reads. Fails if a read never succeeds, or if queued messages are still undelivered at the end.
+    /// Runs the final reads of a check made of `steps`. Fails if a read never succeeds, or if a drain misses messages.
     pub(super) async fn read_all(&mut self, steps: Steps) -> Result<()> {
         self.session.enter_final_reads();
         let plan = self.plan.clone();
@@ -31,7 +32,7 @@ impl Server {
         let result = shell::execute(&rule, &begin_note, self).await?;
         if let Some(MissingAnswer { function, key, error, .. }) = result.unanswered.first() {
             if result.has_undelivered {
-                // Drop the final reads, or checkers would report data as lost that merely could not be read.
+                // Discard the final reads, or checkers would report messages as lost that merely could not be read.
                 self.session.leave_final_reads();
             }
             bail!(CheckStopped::TimedOut(format!("every `{function}` of {key} failed: {error}")));
@@ -77,13 +78,14 @@ impl FinalReader for Server {
     async fn read(&mut self, requests: &[RoundRequest]) -> Result<()> {
         let [request] = requests else { unreachable!("one connection sends one round at a time") };
         let workload = self.session.workloads[request.workload_index].workload.clone();
-        let follow_up = drain::follow_up_generator(&*workload, self.session.events.len() / 2, 1);
+        let operation_count = self.session.events.len() / 2; // An invocation and a completion each.
+        let next_drain_read = drain::follow_up_generator(&*workload, operation_count, 1);
         let mut pending: Vec<_> = request.invocations.iter().rev().cloned().collect();
         while let Some(next) = pending.pop() {
             let completion = self.session.send(request.workload_index, &next, None).await?;
             if let (Completion::Ok(result, _), RoundKind::Drain) = (completion, request.round.reads)
             {
-                pending.extend(follow_up(&next, &result));
+                pending.extend(next_drain_read(&next, &result));
             }
         }
         Ok(())

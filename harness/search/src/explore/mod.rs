@@ -5,13 +5,14 @@
 //!                                     a new bug -> FollowUp: replay, shrink
 //! ```
 //!
-//! A second thread replays and shrinks one bug at a time, so that the search for others goes on.
+//! A second thread replays and shrinks one bug at a time (its *follow-up*), while the search for others goes on.
 //!
-//! The initial runs try the built-in fault scenarios. Half of the later runs are generated from scratch. The others
-//! keep three quarters of the choices of a run that reached a rare coverage mark (see `corpus`). Random faults often
-//! have no effect, so a run that only the checkers `faults` or `reaping` leave unknown counts as valid for the exit
-//! code. That code is 1 if any invocation found a bug, 255 after an interrupt or five incomplete runs in a row, and 2
-//! if a run was incomplete, at least half were unknown, or no fault ever took effect.
+//! The first runs try the built-in fault scenarios. Of the later runs, half get a new random plan. The other half keep
+//! three quarters of the random choices of a run that reached a rare *coverage mark*, such as a log line (see
+//! `corpus`). Random faults often have no effect. So the exit code treats a run as valid if it is unknown only because
+//! a fault had no effect (checker `faults`) or no tombstone was removed (`reaping`). The code is 1 if this or an
+//! earlier, resumed invocation found a bug. It is 255 after an interrupt or five *incomplete* runs in a row, which the
+//! harness failed to finish. It is 2 if a run was incomplete, at least half were unknown, or no fault ever took effect.
 
 mod corpus;
 mod explored_run;
@@ -45,7 +46,7 @@ use run_numbers::RunNumbers;
 use space::{InitialRuns, SuiteGenerator};
 pub use state::{ExplorationState, lock};
 
-/// The share of idle CPU above which another run starts. No run checks latency, so little is enough.
+/// Another run starts while this fraction of the CPU is idle. It is low, because no run checks latency.
 const IDLE_CPU_MIN: f64 = 0.15;
 /// The exploration gives up after this many runs in a row that the harness could not complete.
 const CONSECUTIVE_ERRORS_MAX: usize = 5;
@@ -63,16 +64,16 @@ pub struct Explorer {
     pub seeds: Option<Seeds>,
     /// Whether to stop at the first new bug.
     pub fail_fast: bool,
-    /// How the user calls `schism`.
+    /// The command with which the user starts `schism`, for the commands that reports suggest.
     pub command: String,
     /// Prints a progress message.
     pub show_progress: fn(&str),
 }
 
 impl Explorer {
-    /// Explores until the time is up. `state` is saved after each run, and however this ends.
+    /// Explores until the time is up. `state` is saved after each run and at the end, even after an error.
     pub fn execute(&self, state: &mut ExplorationState, generate: SuiteGenerator) -> Result<()> {
-        // An earlier invocation that was killed may have left unfinished runs there.
+        // An earlier invocation that was killed may have left unfinished runs in the scratch directory.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
         self.update_commands(state);
@@ -107,7 +108,7 @@ impl Explorer {
         }
     }
 
-    /// Whether the saved run of `bug` is here. When an exploration is split into shards, only one of them gets it.
+    /// Whether the saved run of `bug` is here. If the exploration is split into parallel shards, only one has it.
     fn has_saved_run(&self, bug: &Bug) -> bool {
         self.directory.join(&bug.directory).is_dir()
     }
@@ -125,7 +126,7 @@ impl Explorer {
         self.directory.join("scratch")
     }
 
-    /// Returns the executor for drawn plans and their replays.
+    /// Returns the executor for generated plans and their replays.
     fn run_executor(&self) -> Executor {
         let mut executor = self.executor.clone();
         executor.min_idle_cpu = IDLE_CPU_MIN;

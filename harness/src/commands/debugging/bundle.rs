@@ -26,7 +26,7 @@ pub(crate) struct BundleArguments {
     /// Pack this file or directory too; can be repeated
     #[arg(long, value_name = "PATH")]
     include: Vec<PathBuf>,
-    /// Pack the recording and all files that it needs, for `replay --exact`
+    /// Pack the run's VM recording and the files it needs, for `replay --exact`
     #[arg(long)]
     recording: bool,
     /// Also pack histories, data files and recordings that hold a secret
@@ -35,11 +35,11 @@ pub(crate) struct BundleArguments {
 }
 
 pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
-    let includes = arguments.include.iter().map(|path| {
+    let absolute_paths = arguments.include.iter().map(|path| {
         ensure!(path.exists(), "--include: {} does not exist", path.display());
         Ok(std::path::absolute(path)?)
     });
-    let includes: Result<Vec<_>> = includes.collect();
+    let includes: Result<Vec<_>> = absolute_paths.collect();
     let recorded = RecordedRun::open(&arguments.run, UnpackLocation::Temporarily)?;
     let name = recorded.bundle_name()?;
     let secret_scanner = recorded.register_secrets()?;
@@ -55,10 +55,10 @@ pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
 fn write(bundle: &Bundle, name: &str, out: &Path) -> Result<()> {
     let file = File::create_new(out)
         .with_context(|| format!("failed to create {} (see --out)", out.display()))?;
-    // Print errors are ignored here. If standard output is broken, the command's last line fails too.
-    let list =
+    // A failure to print the list is ignored: if standard output is broken, printing the final `Bundle` line fails too.
+    let print =
         |path: &Path, bytes: u64| drop(print_text(&format!("{bytes:>10}  {}", path.display())));
-    let written = bundle.write(name, &file, &list).inspect_err(|_| drop(fs::remove_file(out)));
+    let written = bundle.write(name, &file, &print).inspect_err(|_| drop(fs::remove_file(out)));
     written.with_context(|| format!("failed to write {}", out.display()))?;
     for warning in &bundle.warnings {
         print_error(&format!("warning: {warning}"));

@@ -49,7 +49,7 @@ pub(crate) struct LogsArguments {
     /// End at this time
     #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     to: Option<i64>,
-    /// What to print; both forms of JSON have an object for each event, on a line of its own
+    /// Output format; both JSON formats print one object per line for each event
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t, conflicts_with_all = ["json", "trace"])]
     output: ResultFormat,
     /// Short for --output json
@@ -62,16 +62,17 @@ pub(crate) struct LogsArguments {
 
 /// Parses seconds (`12.5`) or a duration (`500ms`), which may be negative, into nanoseconds.
 fn parse_time(text: &str) -> Result<i64, String> {
-    let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
-    let seconds = text.parse().ok().and_then(|number| Duration::try_from_secs_f64(number).ok());
-    let time = seconds.map_or_else(|| plan::words::duration(text), Ok)?;
+    let (sign, magnitude) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
+    let seconds = magnitude.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
+    let time = seconds.map_or_else(|| plan::words::duration(magnitude), Ok)?;
     Ok(sign * i64::try_from(time.as_nanos()).unwrap_or(i64::MAX))
 }
 
 pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
+    // Files with secrets may have been moved out of the run directory. If a copy still has them, read that copy.
     let run = RunDirectory::open(&results::artifact::with_withheld_files(&arguments.run))
         .map_err(Failure::usage)?;
-    // As a side effect, this registers the run's secrets, so that they are masked in the printed operations.
+    // The scanner is unused: creating it registers the run's secrets, so that the printed operations mask them.
     results::artifact::SecretScanner::new(run.path()).map_err(Failure::usage)?;
     // A cluster that did not start has logs, but no history.
     let history = match read_history(&run.history()) {
@@ -82,8 +83,8 @@ pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
         history => history.map_err(Failure::usage)?,
     };
     let events = RunEvents::load(&run, &history)
-        .with_context(|| format!("failed to read {}", run.events().display()));
-    let events = events.map_err(Failure::usage)?;
+        .with_context(|| format!("failed to read {}", run.events().display()))
+        .map_err(Failure::usage)?;
     let filter = arguments.filter(&run, &history, &events).map_err(Failure::usage)?;
     if !events.has_journal() {
         print_error(
@@ -124,8 +125,8 @@ impl LogsArguments {
             ensure!(nodes.is_empty(), "there is no node {node}; there are {}", nodes.join(", "));
         }
         if let Some(key) = &self.key {
-            let example = history.operations().iter().find_map(|op| op.key.as_deref());
-            let example = example.unwrap_or("register:0");
+            let first_key = history.operations().iter().find_map(|op| op.key.as_deref());
+            let example = first_key.unwrap_or("register:0");
             ensure!(
                 events.has_key(key),
                 "no operation has the key {key}; keys look like {example}"

@@ -1,6 +1,6 @@
 //! `schism compare`: reports significant differences in violations and performance between two *sides*, before and
 //! after. Each side is a directory of finished runs, or a suite or benchmark that is run now. A *gap* is a reason why
-//! the comparison cannot be decided, such as different workloads. A *waiver* accepts a gap.
+//! the verdict is unknown, such as different workloads. A *waiver* is the user's permission to ignore a gap.
 
 use std::path::{Path, PathBuf};
 
@@ -45,7 +45,7 @@ be chance; 254 wrong usage or suites with different loads, 255 the harness faile
 pub(crate) struct CompareArguments {
     /// Baseline: the directory of a run, of several, of a benchmark or of a sweep; or a suite or benchmark to run now
     before: String,
-    /// What to compare with it, of the same kind
+    /// Candidate, of the same kind as BEFORE
     after: String,
     /// Run this suite or benchmark, with BEFORE and AFTER as two builds of its server: the target's `program`
     #[arg(long)]
@@ -74,12 +74,14 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     if let Some(suite) = &arguments.suite {
         let (subject, _) = load_side(suite)?;
         let runs = reporter.create_output_dir(&arguments.runs)?;
-        let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
-        let subjects = [with(before, "before.yaml")?, with(after, "after.yaml")?];
+        let using =
+            |build, file| subject.with_build(build, runs.join(file)).map_err(Failure::usage);
+        let subjects = [using(before, "before.yaml")?, using(after, "after.yaml")?];
         return run_alternately(subjects, runs, arguments, reporter);
     }
-    let side = |name: &str| (!Path::new(name).is_dir()).then(|| load_side(name)).transpose();
-    match [side(&arguments.before)?, side(&arguments.after)?] {
+    let load = |name: &str| (!Path::new(name).is_dir()).then(|| load_side(name)).transpose();
+    match [load(&arguments.before)?, load(&arguments.after)?] {
+        // Both sides are directories of finished runs.
         [None, None] => {
             let (no_runs, waivers) = ((Scope::default(), None), &arguments.waive.waivers);
             report_comparison([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
@@ -97,7 +99,7 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     }
 }
 
-/// Returns the waivers of the command line, and those of the second side's file.
+/// Returns the waivers from `--waive` and from the `waive` key of the suite `after`.
 fn waivers(after: &RunSubject, arguments: &CompareArguments) -> Vec<Waiver> {
     [&after.suite().waive[..], &arguments.waive.waivers].concat()
 }
@@ -115,7 +117,7 @@ fn report_comparison(
     comparison.gaps.extend(interruption);
     let mut ruling = comparison.ruling(waivers);
     ruling.not_checked.append(&mut scope.not_checked);
-    // `ruling` already lists the waived gaps, which must not be printed twice.
+    // `ruling` (the verdict with its reasons) already lists the waived gaps, which must not be printed twice.
     scope.waived.clear();
     let scope_text = scope.text(style());
     let case = reporter.new_case(

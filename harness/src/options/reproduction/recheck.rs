@@ -1,5 +1,6 @@
-//! Checks a saved run or crash state again, without starting the program under test. *Checker commands* are external
-//! programs that a plan names. They run only on request, because the plan may come from an untrusted source.
+//! Checks a saved run or *crash state* (the files that a simulated crash left) again, without starting the program
+//! under test. A *finding* is the result of one checker. *Checker commands* are external programs that a plan names as
+//! checkers. They run only on request, because the plan may come from an untrusted source.
 
 use checker::{Budget, Checker, Finding, History, Verdict};
 use plan::Plan;
@@ -17,10 +18,10 @@ impl RecordedRun {
     /// shell commands record none, and a history with secrets may have been removed.
     pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|run| run.history().exists());
-        let may_lack_it = matches!(self.kind, RecordedRunKind::CrashState(_))
+        let may_lack_history = matches!(self.kind, RecordedRunKind::CrashState(_))
             || self.is_from_bundle()
             || results::artifact::has_withheld_files(&self.path);
-        (may_lack_it && !has_history && self.saved_findings().iter().any(is_violation))
+        (may_lack_history && !has_history && self.saved_findings().iter().any(is_violation))
             .then(|| self.reuse_saved_findings())
     }
 
@@ -47,13 +48,13 @@ impl RecordedRun {
         Ok(findings)
     }
 
-    /// Returns the plan's first checker command, unless saved findings can replace its result.
+    /// Returns a checker command that must run for a verdict. Recordings and crash states reuse saved findings.
     pub(crate) fn required_checker_command(&self, plan: &Plan) -> Option<CheckerCommand> {
         let needs_command = matches!(self.kind, RecordedRunKind::Plan);
         checking::checker_commands(plan).into_iter().next().filter(|_| needs_command)
     }
 
-    /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.
+    /// Adds the violations that the original check found and this one did not, for example because it had less time.
     pub(crate) fn merge_saved_violations(&self, findings: &mut Vec<Finding>) {
         let is_invalid = findings.iter().any(is_violation);
         for saved in self.saved_findings().into_iter().filter(is_violation) {
@@ -63,7 +64,7 @@ impl RecordedRun {
             }
             match findings.iter_mut().find(|finding| is_same(finding)) {
                 Some(finding) => finding.clone_from(&saved),
-                // The run is invalid anyway, and this may be the same violation under a renamed checker.
+                // `findings` already have a violation, which may be this one under a checker's new name.
                 None if is_invalid => continue,
                 None => findings.push(saved.clone()),
             }
@@ -74,8 +75,8 @@ impl RecordedRun {
         }
     }
 
-    /// Returns a finding for each checker command without executing it. Recordings and crash states use the saved
-    /// finding, because the command's input files may be gone. Otherwise the finding is unknown.
+    /// Returns a finding for each checker command without executing it. VM recordings and crash states use the saved
+    /// finding, because the command's input files may be gone. For other runs, `CheckerCommand::check` returns unknown.
     fn command_findings(&self, plan: &Plan, history: &History) -> Vec<Finding> {
         let mut saved = match self.kind {
             RecordedRunKind::Plan => Vec::new(),
@@ -96,7 +97,7 @@ impl RecordedRun {
 
     /// Returns the findings of the original check, if there was one.
     pub(crate) fn saved_findings(&self) -> Vec<Finding> {
-        // A plan may lie in its run directory or bundle.
+        // `path` is a directory, or a plan file inside a run directory or an unpacked bundle (an archive of a run).
         let dir = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
         let run = RunDirectory::open(Bundle::run_dir_in(dir).as_deref().unwrap_or(dir));
         let findings = run.ok().and_then(|run| results::load_findings(&run).ok());

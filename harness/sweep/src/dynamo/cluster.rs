@@ -1,5 +1,6 @@
-//! Builds the cluster that `schism sweep dynamo` measures. It starts from the subject (a built-in target or the user's
-//! suite), and applies the options for N (replicas per key), nodes, data centres and network delay.
+//! Builds the cluster that `schism sweep dynamo` measures. It starts from the suite of the *subject* (a built-in target
+//! or the user's file), and applies the options in `DynamoTable`: N (replicas per key), nodes, data centres and delay.
+//! A link's `tail` is the mean of a random delay that is added to its fixed `delay`.
 
 use std::time::Duration;
 
@@ -18,21 +19,21 @@ const REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;
 const DELAY: Duration = Duration::from_millis(5);
 const WAN_DELAY: Duration = Duration::from_millis(30);
-/// Samples exclude a short margin at the end of each fault, and one round trip must fit into that margin.
+/// Measurements ignore a short margin at the end of each fault. This limit keeps a round trip within that margin.
 const MEAN_DELAY_MAX: Duration = Duration::from_millis(50);
 const WAN_DELAY_MAX: Duration = Duration::from_millis(100);
 const DATACENTRE_NAMES: [&str; 4] = ["east", "west", "north", "south"];
 
-/// A suite whose workloads and faults are still to be replaced.
+/// The cluster to measure, as a suite. The caller replaces the suite's workloads and faults with its own.
 #[derive(Debug)]
 pub(super) struct SweepCluster {
     pub(super) suite: Suite,
-    /// The replicas of each key in each data centre.
+    /// The number of replicas of a key in each data centre. The sum is N.
     pub(super) replicas: Vec<u8>,
 }
 
 impl DynamoTable {
-    /// Returns the cluster for the runs with faults. `values` set the variables of the subject's suite.
+    /// Builds the cluster from the subject's suite, whose variables are set to `values`.
     pub(super) fn cluster(
         &self,
         subject: &SweepSubject,
@@ -41,27 +42,28 @@ impl DynamoTable {
         let total: u8 = self.datacentres.iter().sum();
         let requested = self.n.or((total > 0).then_some(total));
         // The suite may have a variable `n`, which then sets N.
-        let suite_n = subject.variables()?.remove("n");
+        let n_variable = subject.variables()?.remove("n");
         values.extend(
-            requested.filter(|_| suite_n.is_some()).map(|n| ("n".to_owned(), n.to_string())),
+            requested.filter(|_| n_variable.is_some()).map(|n| ("n".to_owned(), n.to_string())),
         );
         let mut suite = subject.parse(&values)?;
         let has_keyspaces = suite.cluster.supports(Capability::Placement);
-        let suite_n = suite_n.and_then(|text| text.parse().ok());
-        let n = requested.or(suite_n).or((!subject.is_user_suite).then_some(REPLICAS));
-        self.place_nodes(&mut suite, subject, n.unwrap_or(REPLICAS))?;
+        let suite_n = n_variable.and_then(|text| text.parse().ok());
+        let wanted_n = requested.or(suite_n).or((!subject.is_user_suite).then_some(REPLICAS));
+        self.place_nodes(&mut suite, subject, wanted_n.unwrap_or(REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
         let nodes = suite.client_nodes().len();
-        let (n, by_datacentre) = if has_keyspaces {
+        // With keyspaces, each data centre holds up to N replicas. Other targets spread N over all data centres.
+        let (configured_n, by_datacentre) = if has_keyspaces {
             let first_n = suite.cluster.keyspaces.values().next().map(|keyspace| keyspace.n);
-            let n = n.map(usize::from).or(first_n).unwrap_or(REPLICAS.into());
+            let n = wanted_n.map(usize::from).or(first_n).unwrap_or(REPLICAS.into());
             (n, datacentres.values().map(|nodes| nodes.len().min(n)).collect_vec())
         } else {
-            let n = set_replicas(&mut suite, n.map(usize::from))?;
+            let n = set_replicas(&mut suite, wanted_n.map(usize::from))?;
             (n, spread_replicas(&datacentres, n).into_values().collect_vec())
         };
-        let replicas = if by_datacentre.len() > 1 { by_datacentre } else { vec![n] };
+        let replicas = if by_datacentre.len() > 1 { by_datacentre } else { vec![configured_n] };
         let n: usize = replicas.iter().sum();
         ensure!(nodes >= n, "--nodes is at least N, which is {n}");
         ensure!((2..=REPLICAS_MAX).contains(&n), "N must be from 2 to {REPLICAS_MAX}, not {n}");
@@ -88,7 +90,7 @@ impl DynamoTable {
         } else if let Some(nodes) = self.nodes {
             suite.cluster.nodes = nodes.into();
         } else if !subject.is_user_suite {
-            // External servers start slowly, so they get the fewest nodes: N, rounded up to an odd number.
+            // External servers start slowly, so they get only N nodes, rounded up to an odd number. Others get 5 or 7.
             let is_lightweight = suite.cluster.target().info.is_lightweight;
             let lightweight_nodes = if n < 5 { 5 } else { 7 };
             suite.cluster.nodes =
@@ -127,14 +129,15 @@ impl DynamoTable {
     }
 }
 
-/// Sets an external target's replicas per key to `requested` if its templates use `replicas`. Returns the resulting N.
+/// Sets an external target's replicas per key to `requested`, if its templates use `{{replicas}}`. Returns the
+/// resulting N. An N above the node count is returned unchanged, so that the caller reports the lack of nodes.
 fn set_replicas(suite: &mut Suite, requested: Option<usize>) -> Result<usize> {
     let spec = suite.cluster.target_overrides();
     let base =
         spec.like.as_deref().and_then(registry::find_ready_made).map(ReadyMadeTarget::description);
     let templates = serde_json::to_string(&spec.merged_over(base.unwrap_or_default()))?;
-    let reference = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
-    if requested.is_some() && reference.is_match(&templates) {
+    let usage = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
+    if requested.is_some() && usage.is_match(&templates) {
         let target = Description { replicas: requested, ..spec };
         suite.cluster.target = Some(TargetSpec::Described(Box::new(target)));
     }

@@ -1,5 +1,5 @@
-//! Selects the client and login for a YAML target, and embeds the Python clients of the built-in ("ready-made")
-//! targets. A *role* is a named group of nodes, which may run its own built-in target. A *driver* is a pip package.
+//! Selects the client and login for a target that YAML describes, and embeds the Python clients of the built-in targets
+//! (`ReadyMadeTarget`). A *role* is a named group of nodes. A `LoginDriver` is a client protocol with its credentials.
 //!
 //! If a template uses the variable `{{clients}}`, the Python files are written into each node's directory. So commands
 //! find them on remote hosts too, and the run directory records which client was used.
@@ -32,7 +32,7 @@ static CLIENTS_VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\{\{\s*clients\s*(\|\s*quote\s*)?\}\}").expect("the pattern is valid")
 });
 
-/// Without TLS, PyMySQL needs this extra to send a password to MySQL 8 or later. MariaDB does without.
+/// PyMySQL needs its `rsa` extra to send a password to MySQL 8 or later without TLS. MariaDB does not require it.
 const PYMYSQL_WITH_RSA: &str = "'pymysql[rsa]'";
 
 fn runs_in_python(script: &str) -> bool {
@@ -53,7 +53,7 @@ pub fn missing_python_package(target: &ReadyMadeTarget) -> Option<&'static str> 
 
 fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static str> {
     let package = target.python_package?;
-    let module = package.trim_end_matches("-driver");
+    let module = package.trim_end_matches("-driver"); // `cassandra-driver` is imported as `cassandra`.
     let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");
     let is_present = runs_in_python(&script);
     if package != "pymysql" {
@@ -97,7 +97,7 @@ impl YamlTarget {
         })
     }
 
-    /// Returns the client's credentials. An error fails only a run, because checking a saved history needs no password.
+    /// Returns the client's credentials. An error matters only to a run: checking a saved history needs no password.
     pub(super) fn login(&self) -> Result<Login, String> {
         self.description.login.clone().unwrap_or_default().resolve(self.compose.as_ref())
     }
@@ -107,7 +107,8 @@ impl YamlTarget {
         self.client.with_login(self.login().unwrap_or_default())
     }
 
-    /// Returns the client for the harness's own requests to `node`. A role with a built-in target uses its client.
+    /// Returns the client for the harness's own requests to `node`. A *dependency*, such as a metadata store, is a
+    /// server that workloads do not use, so it does not get their credentials.
     pub(super) fn client_of(&self, node: &NodeContext) -> LoginDriver {
         match self.protocol_of(&node.name) {
             protocol if node.group().is_dependency() => protocol.with_login(Login::default()),
@@ -115,9 +116,10 @@ impl YamlTarget {
         }
     }
 
+    /// Returns the protocol of `node`: that of its role if the role runs a built-in target, or else the target's.
     pub(super) fn protocol_of(&self, node: &str) -> &Protocol {
-        let own = self.description_of(node).client.as_ref();
-        own.filter(|_| self.role_base(node).is_some()).unwrap_or(&self.client)
+        let role_client = self.description_of(node).client.as_ref();
+        role_client.filter(|_| self.role_base(node).is_some()).unwrap_or(&self.client)
     }
 
     /// Returns the path and content of each Python file for a node's directory, or none if no template uses them.

@@ -1,5 +1,5 @@
-//! Implements the target's key `operations`, which lists for each datatype the operations that its client supports. The
-//! client is wrapped to report only those, so that workloads that need other operations are not run against it.
+//! Implements the target's key `operations`, which lists the supported operations for each datatype, such as `register:
+//! [read, write]`. A workload that needs any other operation is then rejected.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use workloads::{Connector, Datatype, Driver, LoginDriver, Operations};
 
 use super::YamlTarget;
 
-/// The keys of `operations`.
+/// The name of each datatype as a key of `operations`.
 const DATATYPES: [(&str, Datatype); 11] = [
     ("register", Datatype::Register),
     ("siblings", Datatype::Siblings),
@@ -45,6 +45,7 @@ impl YamlTarget {
     }
 }
 
+/// A `Driver` (a factory for client connections) that supports only the listed `operations` of `client`.
 struct RestrictedDriver {
     client: LoginDriver,
     operations: BTreeMap<String, Vec<String>>,
@@ -55,7 +56,7 @@ impl Driver for RestrictedDriver {
         let key = DATATYPES.iter().find(|(_, known)| *known == datatype);
         let mut declared =
             key.and_then(|(name, _)| self.operations.get(*name)).into_iter().flatten();
-        // The client protocol spells `read-replica` with an underscore.
+        // Accept both `read-replica` and `read_replica`, which is how the client protocol spells it.
         let wanted = f.name().replace('_', "-");
         self.client.supports(datatype, f) && declared.any(|name| name.replace('_', "-") == wanted)
     }

@@ -1,4 +1,5 @@
-//! Builds the web page that compares two runs: their violated properties, their metrics, and their suite settings.
+//! Builds the web page that compares two runs: their violated properties, their metrics ("figures" on the page), and
+//! their suite settings. Every array of two holds the value of the first run (before) and of the second (after).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -21,7 +22,7 @@ pub(super) fn comparison_page(
     let runs = query.pair(&catalogue.runs).map_err(HttpError::bad_request)?;
     let [before, after] = runs.map(|run| suite_settings(root, run));
     let settings = before.zip(after).map(|(before, after)| changed_settings(&before, &after));
-    let (headline, properties, figures) = match comparison(root, runs) {
+    let (headline, properties, figures) = match compare_runs(root, runs) {
         Ok(compared) => {
             let headline = changed_properties(&compared).unwrap_or_else(|| summary(&compared));
             let properties = compared.properties.iter().map(property_row).collect();
@@ -34,7 +35,7 @@ pub(super) fn comparison_page(
     Ok(Difference { runs, headline, properties, figures, settings }.page()?)
 }
 
-fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> {
+fn compare_runs(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> {
     for ListedRun { path, state, .. } in runs {
         ensure!(matches!(state, State::Checked(_)), "{path} has no verdict");
         let findings = root.resolve(Path::new(path).join("findings.json"));
@@ -44,8 +45,8 @@ fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> 
     Comparison::from_directories(&before, &after)
 }
 
-/// Returns a headline naming the properties that only one run violated. The summary of `schism compare` would omit
-/// them, because one run per side is not statistically significant. Arrays of two hold the values before and after.
+/// Returns a headline that names the properties that only one run violated. The summary of `schism compare` would omit
+/// them, because a difference between two single runs is never statistically significant.
 fn changed_properties(comparison: &Comparison) -> Option<String> {
     let has_changed =
         |change: &&PropertyChange| (change.violating_runs[0] > 0) != (change.violating_runs[1] > 0);
@@ -75,7 +76,7 @@ fn suite_settings(root: &DocumentRoot, run: &ListedRun) -> Option<BTreeMap<Strin
     for (key, value) in plan["suite"].as_object()? {
         flatten(key, value, &mut values);
     }
-    values.remove("about");
+    values.remove("about"); // The suite's description is no setting.
     Some(values)
 }
 

@@ -1,7 +1,7 @@
-//! Serves HTTP/1 for a [`Site`].
+//! The HTTP/1 server of `schism serve`. It answers from a [`Site`], the web pages and files of saved runs.
 //!
-//! Listening on 127.0.0.1 does not keep out other web sites: one that points its own name at this address can make a
-//! browser read from it (DNS rebinding). Such a request names that site as its `Host`, and is refused.
+//! Listening on 127.0.0.1 does not keep out other web sites: a site can resolve its own domain to 127.0.0.1, and make a
+//! browser read from this server (DNS rebinding). Such a request has that domain as its `Host`, and is refused.
 
 use std::convert::Infallible;
 use std::fs::File;
@@ -122,11 +122,11 @@ fn full_body(text: String) -> Body {
 }
 
 fn streamed_body(file: File) -> Body {
-    let next = |file: File| {
+    let read_blocking = |file: File| {
         let mut chunk = Vec::new();
         (&file).take(CHUNK_BYTES).read_to_end(&mut chunk)?;
         Ok((!chunk.is_empty()).then(|| (Frame::data(Bytes::from(chunk)), file)))
     };
-    let read_chunk = move |file| async move { spawn_blocking(move || next(file)).await? };
-    StreamBody::new(stream::try_unfold(file, read_chunk)).boxed_unsync()
+    let read = move |file| async move { spawn_blocking(move || read_blocking(file)).await? };
+    StreamBody::new(stream::try_unfold(file, read)).boxed_unsync()
 }

@@ -23,8 +23,8 @@ pub(super) fn ensure_safe_to_write(guard: &OutputGuard, path: &Path) -> Result<(
     guard.check_overwrite("--certificate", path, "a certificate", is_certificate)
 }
 
-/// Writes a certificate for `property` to `path`. If `findings` are valid but the certificate cannot prove that,
-/// returns an extra finding that makes the verdict unknown.
+/// Writes a certificate for `property` to `path`. `findings` are the results of the checkers. If they say valid but the
+/// certificate cannot prove that, returns an extra finding that makes the verdict unknown.
 pub(super) fn issue(
     history: &History,
     property: Property,
@@ -38,6 +38,7 @@ pub(super) fn issue(
     );
     let certificate = property.certificate(history, settings);
     let certificate = certificate.context("no certificate exists for this property")?;
+    // Some histories need a second checker for `property`, such as etcd's model for linearizability.
     let implied = checker::selection::implied_checker(history, property, settings)
         .map(|checker| checker.name());
     let mut violations = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
@@ -50,14 +51,16 @@ pub(super) fn issue(
     );
     let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))?;
-    // An unknown claim does not matter if the certificate still verifies, as for a key on which nothing was answered.
+    // The verifier may reach a verdict despite an unknown claim, as for a key on which no operation was answered.
     let is_undecided = || {
         !matches!(certificate::verify(history, &certificate), Ok(Verdict::Valid | Verdict::Invalid))
     };
     let undecided = unproven_reason(&certificate).filter(|_| is_undecided());
     match (Ruling::of_findings(findings).verdict(), undecided) {
-        (Verdict::Valid, Some(gap)) => return Ok(Some(Finding::unknown("certificate", &gap))),
-        (Verdict::Invalid, Some(gap)) => print_error(&format!("warning: {}", gap.detail)),
+        (Verdict::Valid, Some(why)) => {
+            return Ok(Some(Finding::unknown("certificate", &why)));
+        }
+        (Verdict::Invalid, Some(why)) => print_error(&format!("warning: {}", why.detail)),
         _ => {}
     }
     Ok(None)
@@ -95,6 +98,7 @@ pub(super) fn verify(
     let mut findings = vec![proof];
     let observes = certificate.keys.iter().any(|key| key.model == Some(Kind::RegisterObserved));
     let failed_cas = if observes { FailedCas::ObservedDifference } else { FailedCas::DidNotHappen };
+    // A proof says little if all reads or updates failed, or if it ignores their results, so report these cases too.
     findings.extend(checker::selection::inactivity(history, &[property], failed_cas));
     findings.extend(checker::selection::unchecked_results(history, &[property]));
     Ok(SelectedFindings { findings, ..SelectedFindings::default() })

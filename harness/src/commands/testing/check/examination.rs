@@ -24,7 +24,7 @@ use super::{MESSAGE_CHARS, certificate, exporting, pictures};
 use crate::options::RecordedRun;
 use crate::output::print_error;
 
-/// The checker name under which gaps in the input files are reported.
+/// The checker name of the finding that reports the gaps caused by input files.
 const INPUT_FINDING: &str = "input";
 
 /// The warning for a history that has a violation in line order, but none in timestamp order.
@@ -34,12 +34,14 @@ const TIMESTAMP_ORDER_WARNING: &str = "timestamps contradict the line order, as 
 struct HistoryCheck<'a> {
     path: &'a Path,
     source: &'a HistorySource,
-    /// The run whose plan decides how the history is checked.
+    /// The saved run that the history belongs to, if any. Its plan decides which checkers apply.
     run: Option<&'a RecordedRun>,
     arguments: &'a CheckArguments,
+    /// Keeps output files from overwriting the input files.
     guard: OutputGuard,
     warnings: Vec<String>,
     gaps: Vec<Undecided>,
+    /// What the report lists as not checked. Unlike `gaps`, these do not change the verdict.
     not_checked: Vec<String>,
 }
 
@@ -49,8 +51,8 @@ pub(super) fn check_history<'a>(
     arguments: &CheckArguments,
 ) -> Result<HistoryResult<'a>, Failure> {
     let source = HistorySource::find(path).map_err(Failure::usage)?;
-    let names_no_property = arguments.named_properties.is_empty();
-    let run = source.run.as_ref().filter(|run| names_no_property || run.plan_file().exists());
+    let needs_plan = arguments.named_properties.is_empty();
+    let run = source.run.as_ref().filter(|run| needs_plan || run.plan_file().exists());
     if let Some(option) = run.and(arguments.option_conflicting_with_plan()) {
         bail_usage!(
             "{option} does not apply to {}, because its plan decides that; name its history.jsonl to check \
@@ -95,20 +97,20 @@ impl HistoryCheck<'_> {
         if let Some(path) = &self.arguments.certificate {
             certificate::ensure_safe_to_write(&self.guard, path).map_err(Failure::usage)?;
         }
-        let mut reading = self.read(Order::Recorded).map_err(Failure::usage)?;
-        self.record_input_problems(&reading.history);
+        let mut timed = self.read(Order::Recorded).map_err(Failure::usage)?;
+        self.record_input_problems(&timed.history);
         let mut selected = if let Some(path) = &self.arguments.verify {
-            certificate::verify(&reading.history, path, self.run).map_err(Failure::usage)?
+            certificate::verify(&timed.history, path, self.run).map_err(Failure::usage)?
         } else {
-            self.check(&mut reading)?
+            self.check(&mut timed)?
         };
         if let Some(first) = self.gaps.first() {
             let finding = Finding::unknown(INPUT_FINDING, first);
             selected.findings.push(finding.with_undecided(self.gaps.clone()));
         }
         selected.not_checked.append(&mut self.not_checked);
-        selected.not_checked.extend(results::batch::Scope::gaps_in(&reading.history));
-        Ok((reading.history, selected))
+        selected.not_checked.extend(results::batch::Scope::gaps_in(&timed.history));
+        Ok((timed.history, selected))
     }
 
     fn read(&self, order: Order) -> anyhow::Result<TimedHistory> {

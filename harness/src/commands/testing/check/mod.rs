@@ -1,4 +1,5 @@
-//! `schism check`: checks recorded histories and renders their reports, without a cluster.
+//! `schism check`: checks recorded histories and renders their reports, without a cluster. The findings can also be
+//! compared with a *snapshot*: a file of expected findings. A directory of snapshots has one for each history.
 
 mod arguments;
 mod certificate;
@@ -35,8 +36,8 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
     arguments.result.without_json_flag().with_reporter("check", |reporter| {
         arguments.validate().map_err(Failure::usage)?;
         let Some(snapshots) = arguments.snapshot.directory() else {
-            let work = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
-            return arguments.snapshot.with_comparison(FindingsOrigin::Recorded, work)(reporter);
+            let check = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
+            return arguments.snapshot.with_comparison(FindingsOrigin::Recorded, check)(reporter);
         };
         snapshots.check_all(
             histories,
@@ -53,9 +54,10 @@ fn check_all(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     if arguments.snapshot.is_given() && !arguments.normalized && !arguments.result.json {
+        // Hold the report back, because the comparison with the snapshot decides whether it is printed.
         buffer_stdout();
     }
-    let mut all = Vec::new();
+    let mut checked = Vec::new();
     for path in paths {
         let result = match examination::check_history(path, arguments) {
             Ok(result) => result,
@@ -66,15 +68,15 @@ fn check_all(
             print_result(&result, arguments)?;
         }
         result.add_to(reporter);
-        all.push(result);
+        checked.push(result);
     }
     if arguments.result.json {
-        print_text(&serde_json::to_string_pretty(&all).map_err(Failure::harness)?)?;
+        print_text(&serde_json::to_string_pretty(&checked).map_err(Failure::harness)?)?;
     }
-    if all.iter().any(|result| result.error.is_some()) {
+    if checked.iter().any(|result| result.error.is_some()) {
         return Ok(WRONG_USAGE);
     }
-    Ok(exit_code(Verdict::worst(all.iter().map(|result| result.verdict))))
+    Ok(exit_code(Verdict::worst(checked.iter().map(|result| result.verdict))))
 }
 
 fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Result<(), Failure> {
@@ -84,9 +86,9 @@ fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Resul
     if !arguments.normalized {
         return print_text(&result.text());
     }
-    let gaps = result.gaps_text();
-    if !gaps.is_empty() {
-        print_error(gaps.trim_end());
+    let unknown_reasons = result.gaps_text();
+    if !unknown_reasons.is_empty() {
+        print_error(unknown_reasons.trim_end());
     }
     let findings = results::NormalizedFindings::v1(&result.findings);
     print_text(&serde_json::to_string_pretty(&findings).map_err(Failure::harness)?)
