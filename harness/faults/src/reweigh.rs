@@ -5,7 +5,6 @@ use plan::configuration::WEIGHT_MAX;
 use super::membership::{self, Change, EVIDENCE_HELP, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The range of the random weight that is used if the suite gives none.
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=3;
 
 fault_options! {

@@ -6,8 +6,6 @@
 //!
 //! A killed, paused or partitioned node does not delay a wipe, because its acknowledged writes are still on its disk.
 
-use std::slice::from_ref;
-
 use super::prelude::*;
 
 /// The state of one active `wipe` fault. Its act (planned injection) is the name of the node.
@@ -72,6 +70,6 @@ impl Nemesis for Wipe {
         let was_erased = cx.evidence.shows_effect();
         cx.evidence.set_effective(was_erased && entries == 0);
         cx.evidence.note("entries on disk at the restart", entries);
-        Healed::restart(from_ref(&self.node), cx.cluster).await
+        Healed::restart(std::slice::from_ref(&self.node), cx.cluster).await
     }
 }

@@ -40,7 +40,6 @@ pub fn validate(plan: &Plan) -> ValidationResult {
     validate_script(plan)
 }
 
-/// Checks that each line of the script uses an existing client, and a key of that client's workload.
 fn validate_script(plan: &Plan) -> ValidationResult {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
         bail_at!(yaml_path!["copies"], "must be from 1 to {COPIES_MAX}, not {}", plan.copies);

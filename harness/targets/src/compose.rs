@@ -113,7 +113,6 @@ fn reject_launch_keys(config: &Description) -> ValidationResult {
     .help("to change how services run, name a further Compose file in `compose.overrides`"))
 }
 
-/// Adds the command, restart policy, dependencies and container options of `service` to `launch`.
 fn with_service(launch: Launch, service: Service) -> Launch {
     let restart = match service.restart {
         Restart { attempts: 0, .. } => RestartPolicy::Never,

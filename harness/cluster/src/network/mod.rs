@@ -106,8 +106,7 @@ impl Network {
             support.with_context(|| format!("cluster.{key} is not supported with relays"))?;
         }
         for planned in &plan.faults {
-            let number = planned.fault;
-            check_relay_support(&planned.act, &format!("fault {number}"))?;
+            check_relay_support(&planned.act, &format!("fault {}", planned.fault))?;
         }
         Ok(Network::Relays(Relays::build(&nodes, seed)?))
     }

@@ -113,7 +113,6 @@ pub fn validate(suite: &Suite) -> ValidationResult {
     impairments.try_for_each(|(key, value)| validate_impairment(&value, yaml_path!["cluster", key]))
 }
 
-/// Rejects invalid names of data centres or racks, unknown nodes, and nodes that are listed twice.
 fn validate_locations(
     suite: &Suite,
     locations: &NodesByLocation,

@@ -35,7 +35,6 @@ const REREAD_KEYS: usize = 8;
 /// How many more times each node is tried after the deadline, if the nodes have served clients since the faults.
 const EXTRA_ROUNDS: usize = 8;
 
-/// Sends the probes of one workload.
 struct Prober<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,

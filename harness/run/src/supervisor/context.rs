@@ -31,7 +31,6 @@ pub struct RunContext<'r> {
 }
 
 impl RunContext<'_> {
-    /// Announces and records the start of a phase.
     pub(crate) fn begin_phase(&self, name: &str) -> Result<()> {
         self.progress.set_phase(name);
         self.recorder.record_note(&Phase { name: name.to_owned() })

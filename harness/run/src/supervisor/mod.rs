@@ -63,21 +63,18 @@ impl<'r> Supervisor<'r> {
         Supervisor { run, cluster, scheduler, elections, failovers }
     }
 
-    /// Supervises the nodes, and advances the active faults and failovers. The run calls this periodically.
     pub(crate) async fn poll(&mut self) -> Result<()> {
         self.supervise().await?;
         self.scheduler.poll(&mut self.cluster).await?;
         self.poll_failovers().await
     }
 
-    /// Records crashes, watches elections, and applies the restart policies.
     pub(crate) async fn supervise(&mut self) -> Result<()> {
         self.record_crashes()?;
         self.elections.poll(&mut self.cluster, &self.scheduler)?;
         self.cluster.supervise().await
     }
 
-    /// Asks the servers which node is their initial primary.
     pub(crate) async fn find_primary(&mut self) {
         for failover in &mut self.failovers {
             failover.find_primary(&self.cluster).await;

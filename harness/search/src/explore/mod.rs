@@ -126,7 +126,6 @@ impl Explorer {
         self.directory.join("scratch")
     }
 
-    /// Returns the executor for generated plans and their replays.
     fn run_executor(&self) -> Executor {
         let mut executor = self.executor.clone();
         executor.min_idle_cpu = IDLE_CPU_MIN;
@@ -134,7 +133,6 @@ impl Explorer {
         executor
     }
 
-    /// Returns a command that the user can paste into a shell.
     fn command_for(&self, subcommand: &str, path: &Path) -> String {
         let path = results::shell_word(path);
         let options = self.executor.run_options.iter().map(String::as_str);

@@ -99,7 +99,6 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     }
 }
 
-/// Returns the waivers from `--waive` and from the `waive` key of the suite `after`.
 fn waivers(after: &RunSubject, arguments: &CompareArguments) -> Vec<Waiver> {
     [&after.suite().waive[..], &arguments.waive.waivers].concat()
 }

@@ -95,7 +95,6 @@ impl RecordedRun {
         self.saved_findings()
     }
 
-    /// Returns the findings of the original check, if there was one.
     pub(crate) fn saved_findings(&self) -> Vec<Finding> {
         // `path` is a directory, or a plan file inside a run directory or an unpacked bundle (an archive of a run).
         let dir = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);

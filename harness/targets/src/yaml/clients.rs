@@ -64,7 +64,6 @@ fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static
 }
 
 impl YamlTarget {
-    /// Returns an error if a workload of `suite` needs a client, and the target has none.
     pub(super) fn require_client(&self, suite: &Suite) -> ValidationResult {
         let needs_client = |entry: &Load| {
             entry.workload.build().own_operations().and_then(|own| own.connector(&[])).is_none()
@@ -102,7 +101,6 @@ impl YamlTarget {
         self.description.login.clone().unwrap_or_default().resolve(self.compose.as_ref())
     }
 
-    /// Returns the client with its credentials, for the harness's own requests.
     pub(super) fn authenticated_client(&self) -> LoginDriver {
         self.client.with_login(self.login().unwrap_or_default())
     }

@@ -10,7 +10,6 @@ use workloads::{Connector, Datatype, Driver, LoginDriver, Operations};
 
 use super::YamlTarget;
 
-/// The name of each datatype as a key of `operations`.
 const DATATYPES: [(&str, Datatype); 11] = [
     ("register", Datatype::Register),
     ("siblings", Datatype::Siblings),

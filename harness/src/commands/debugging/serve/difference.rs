@@ -52,8 +52,7 @@ fn changed_properties(comparison: &Comparison) -> Option<String> {
         |change: &&PropertyChange| (change.violating_runs[0] > 0) != (change.violating_runs[1] > 0);
     let changed = comparison.properties.iter().filter(has_changed);
     let names = itertools::join(changed.map(|change| change.name.as_str()), ", ");
-    let names = (!names.is_empty()).then_some(names)?;
-    Some(format!(
+    (!names.is_empty()).then_some(format!(
         "Violated in only one of these runs: {names}. More runs would show whether that is chance."
     ))
 }

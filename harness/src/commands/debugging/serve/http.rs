@@ -90,7 +90,6 @@ async fn handle_request(
     })
 }
 
-/// Rejects requests with a foreign `Host` header, and all methods except GET and HEAD.
 fn check_request(request: &Request<Incoming>) -> Result<(), HttpError> {
     let host = request.headers().get(header::HOST);
     let host = host.and_then(|host| Authority::try_from(host.as_bytes()).ok());

@@ -104,7 +104,6 @@ pub(super) fn verify(
     Ok(SelectedFindings { findings, ..SelectedFindings::default() })
 }
 
-/// Returns the reason for an unknown verdict, if the certificate's claim for some key is unknown.
 fn unproven_reason(certificate: &Certificate) -> Option<Undecided> {
     certificate.keys.iter().find_map(|OfKey { key, claim, .. }| {
         let Claim::Unknown { why } = claim else { return None };

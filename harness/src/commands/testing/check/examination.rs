@@ -127,7 +127,6 @@ impl HistoryCheck<'_> {
         self.warnings.push(warning);
     }
 
-    /// Records warnings and gaps for truncated, empty and unread input files.
     fn record_input_problems(&mut self, history: &History) {
         let input = history.input();
         input.warnings.iter().for_each(|warning| self.warn(warning.clone()));

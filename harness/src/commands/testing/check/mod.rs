@@ -26,7 +26,6 @@ use crate::output::{
     FindingsOrigin, Reporter, buffer_stdout, exit_code, failure_text, print_error, print_text,
 };
 
-/// The maximum length of a printed path or error message.
 const MESSAGE_CHARS: usize = 2_000;
 
 /// Checks each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
