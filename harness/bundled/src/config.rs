@@ -46,10 +46,9 @@ pub(super) fn member_entry(suite: &Suite, peer: &Peer) -> store::Member {
     store::Member { weight, datacentre, rack, ..member }
 }
 
-/// Returns the settings for keys outside any keyspace, which a suite cannot configure. They use majority quorums if a
-/// data centre may be added, because with the default `r: 1` and `w: 1` the members would refuse its first node.
+/// Returns the replication settings for keys whose prefix names no keyspace. A suite cannot configure these settings.
 fn default_keyspace(plan: &Plan) -> store::Keyspace {
-    // Under `schism up`, a key without a prefix should behave like the cluster's other keys.
+    // In an interactive session (`schism up`), such keys get the settings of the keyspaces, if those all agree.
     if plan.live_scenario().is_some()
         && let Ok(shared) = plan.suite.cluster.keyspaces.values().all_equal_value()
     {
@@ -59,6 +58,7 @@ fn default_keyspace(plan: &Plan) -> store::Keyspace {
     if plan.suite.cluster.datacentres.is_empty() || !plan.changes_members() {
         return defaults;
     }
+    // A node may join in a new data centre. With the default `r: 1` and `w: 1`, the members would refuse that node.
     store::Keyspace { r: store::Level::Quorum, w: store::Level::Quorum, ..defaults }
 }
 

@@ -1,7 +1,8 @@
 //! Injects faults into the data directory of a node: erasure, rollback, corruption, power loss and I/O errors.
 //!
 //! A *crash point* is a step of the server's work at which it kills itself, and a *breakpoint* is a file operation at
-//! which the harness kills it. The parameter `fault` is always the number of a fault in the plan.
+//! which the harness kills it. The parameter `fault` is always the number of a fault in the plan. The node's `runner`
+//! carries out each request on the machine that has the directory, which may be a remote host.
 
 use std::sync::Arc;
 
@@ -27,7 +28,7 @@ pub struct Disk<'a> {
 }
 
 impl Disk<'_> {
-    /// Deletes all data of a killed node. Leaves the file `wiped`, so its start command can tell that it ran before.
+    /// Deletes all data of a killed node. A marker file `wiped` tells its start command that this is not a first start.
     pub fn erase(&mut self) -> Result<DataSize> {
         assert!(!self.node.is_running(), "a node must be stopped before its disk is erased");
         self.node.has_new_disk = true;
@@ -69,19 +70,19 @@ impl Disk<'_> {
         Ok(self.node.exit_on_bad_data)
     }
 
-    /// Counts further exits of a node as crashes again.
+    /// Ends the tolerance that [`Disk::roll_back`] began: from now on, an exit of the node counts as a crash again.
     pub fn end_rollback(&mut self) {
         self.node.is_rolled_back = false;
     }
 
-    /// Discards the unsynced writes of a killed node, except for a random part. Also returns caveats of the simulation.
+    /// Discards a random part of a killed node's unsynced writes. Returns the loss, and the simulation's caveats.
     pub fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
         let (seed, append_holes) = (Seed(self.plan.seed), self.plan.suite.cluster.append_holes);
         let stream = format!("power/{fault}/{}", self.node.probe.node.name);
         self.node.runner.request(MachineRequest::LosePower { seed, stream, append_holes })
     }
 
-    /// Replaces a killed node's data with crash state `number` of those that `model` allows for its recorded writes.
+    /// Replaces a killed node's data with the `number`th state that a crash could leave, under the file system `model`.
     pub fn restore_crash_state(&mut self, model: Model, number: usize) -> Result<RestoredState> {
         self.node.runner.request(MachineRequest::RestoreCrashState(model, number))
     }
@@ -116,9 +117,9 @@ impl Disk<'_> {
         self.node.runner.request(MachineRequest::OrderDisk(DiskFaultSettings { seed, ..*config }))
     }
 
-    /// Makes the node pause at its crash point for a power loss, instead of killing itself. Returns whether it will.
-    pub fn set_pause_at_crash_point(&mut self, stops: bool) -> Result<bool> {
-        self.node.runner.request(MachineRequest::StopAtPoint(stops))
+    /// Sets whether the node pauses at its crash point, so that a power loss can follow. Returns whether it will pause.
+    pub fn set_pause_at_crash_point(&mut self, should_pause: bool) -> Result<bool> {
+        self.node.runner.request(MachineRequest::StopAtPoint(should_pause))
     }
 
     /// Disarms the crash point. Returns the node's exit status if it had already reached that point.
@@ -138,7 +139,7 @@ impl Disk<'_> {
     }
 
     /// Returns how many matching file operations a node has begun since the first call with `pattern`.
-    /// *Requires* `Capability::FileOperations`, and a fault with `Tag::InterceptsDisk` in the plan.
+    /// *Requires* `Capability::FileOperations`, and a fault with `FaultTag::InterceptsDisk` in the plan.
     pub fn count_operations(&mut self, pattern: &FilePattern) -> Result<u64> {
         self.node.runner.request(MachineRequest::CountFileOperations(pattern.clone()))
     }

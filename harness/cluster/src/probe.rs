@@ -1,5 +1,5 @@
-//! The harness's own requests to a node: readiness, replication state, leadership and membership. The *target*, the
-//! adapter for the system under test, implements them. A [`NodeProbe`] adds timeouts, and tasks can clone it.
+//! A [`NodeProbe`] sends the harness's own requests to a node: for readiness, replication state, leadership and
+//! membership. The *target* (the adapter for the system under test) implements them, and the probe adds timeouts.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -17,10 +17,10 @@ use workloads::{BoxFuture, Leadership};
 use crate::life_cycle::AfterStart;
 use crate::machine::Machine;
 
-/// A handle for querying one node.
+/// A handle for querying one node. Background tasks use clones of it.
 #[derive(Clone)]
 pub struct NodeProbe {
-    /// The system under test, which implements the queries.
+    /// The adapter that implements the requests.
     pub target: Arc<ResolvedTarget>,
     /// The node's name, addresses and directories.
     pub node: Arc<NodeContext>,
@@ -45,7 +45,7 @@ impl NodeProbe {
         }
     }
 
-    /// Fails unless the node's `after-start` command has succeeded and the node passes the target's ready check.
+    /// Fails unless the command that runs after each start (`after-start`) has succeeded, and the ready check passes.
     pub async fn check_ready(&self, timeout: Duration) -> Result<()> {
         self.after_start.check()?;
         self.run_ready_check(timeout).await
@@ -55,7 +55,7 @@ impl NodeProbe {
         self.with_timeout(timeout, self.target.ready(&self.node, timeout)).await
     }
 
-    /// Returns how far the node has recovered. Fails while it shuts down or does not answer.
+    /// Returns the node's peer count and pending replica syncs. Fails while it shuts down or does not answer.
     pub async fn status(&self, timeout: Duration) -> Result<Status> {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
         self.after_start.check()?;
@@ -65,7 +65,7 @@ impl NodeProbe {
         self.with_timeout(timeout, replicas.status(&self.node, timeout)).await
     }
 
-    /// Returns the node's digests and background work, to compare it with other replicas.
+    /// Returns hashes of the node's data and its pending background work, which show whether replicas have converged.
     pub async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
         self.after_start.check()?;
         let Some(replicas) = self.target.replicas() else {
@@ -99,14 +99,14 @@ impl NodeProbe {
     pub(crate) async fn membership_view(&self, timeout: Duration) -> Result<MembershipView> {
         let mut view =
             self.with_timeout(timeout, self.membership().view(&self.node, timeout)).await?;
-        // Each group has its own members, even if the server lists those of all groups.
+        // Each node group, such as a shard, has its own membership. Drop the other groups if the server lists them too.
         for other in self.node.groups.iter().filter(|group| !group.contains(&self.node.name)) {
             view.members.retain(|name, _| !other.contains(name));
         }
         Ok(view)
     }
 
-    /// Requests a membership change through this node. A timeout is indeterminate.
+    /// Requests a membership change through this node. After a timeout, the change may or may not happen.
     pub async fn request_change(
         &self,
         change: &Change,
@@ -117,7 +117,7 @@ impl NodeProbe {
         result.map_err(|error| ChangeError::Indeterminate(error.to_string()))?
     }
 
-    /// Fails with the reason unless the node has caught up, and is connected to `peer_count` peers.
+    /// Fails with the reason unless the node has synced with all replicas, and is connected to `peer_count` peers.
     pub async fn check_health(&self, peer_count: usize, timeout: Duration) -> Result<()> {
         let Status { catching_up, peers, degraded, .. } = self.status(timeout).await?;
         let peers = peers.unwrap_or(peer_count);
@@ -134,7 +134,7 @@ impl NodeProbe {
         self.node.timeouts.connect.unwrap_or(Duration::from_secs(1))
     }
 
-    /// Bounds `call`, in case the target ignores `timeout`. The limit allows for one command and four requests.
+    /// Cancels `query` if the target ignores `timeout`. The limit is enough for one subprocess and four requests.
     async fn with_timeout<T>(
         &self,
         timeout: Duration,

@@ -1,9 +1,9 @@
 //! The `clock` fault: skews the wall clock of a node. The skew persists if the node is killed and restarted.
 //!
-//! To prove that the skew took effect, the harness asks the node for its time repeatedly, in the background. A single
-//! reading could miss the skew: a drift is small at first, a strobe may show the right time at that moment, and the
-//! node may be down. An external server cannot be asked, so the harness counts how often that server read a skewed time
-//! instead. The skews of overlapping faults add up, and each fault's evidence covers only its own skew.
+//! As *evidence* that the skew took effect, the harness repeatedly asks the node for its time. One reading could miss
+//! the skew: a drift is small at first, a strobe (a clock that flips back and forth) may be right at that moment, and
+//! the node may be down. Only the bundled store reports its time, so for other servers the harness counts their reads
+//! of the skewed clock. The skews of overlapping faults add up, and each fault's evidence covers only its own skew.
 
 use std::time::Instant;
 
@@ -87,20 +87,20 @@ impl Fault for Clock {
         Ok(())
     }
 
-    /// Skips nodes whose clock is already skewed.
+    /// Skips nodes that an overlapping fault skews. If either fault targets the leader, that could be any node.
     fn draw(spec: &ClockSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let candidates = &cx.suite.nodes_or_all(&spec.nodes);
         let is_skewed = |node: &String| {
             cx.planned.iter().filter(|other| cx.may_overlap(other)).any(|other| {
-                let may_be_any = cx.follows_leader || other.leader.is_some();
-                other.act.data::<Clock>().is_some_and(|clock| may_be_any || clock.node == *node)
+                let is_any_node = cx.follows_leader || other.leader.is_some();
+                other.act.data::<Clock>().is_some_and(|clock| is_any_node || clock.node == *node)
             })
         };
         let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
         let wanted = spec.at_once.count_among(candidates.len());
-        let free = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
+        let unskewed = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
         let act = |node| cx.for_whole_period(ClockSkewAct { node, skew: skew.clone() });
-        let acts: Vec<_> = free.take(wanted).map(act).collect();
+        let acts: Vec<_> = unskewed.take(wanted).map(act).collect();
         if acts.len() == wanted { acts } else { Vec::new() }
     }
 
@@ -113,7 +113,7 @@ impl Fault for Clock {
     }
 }
 
-/// How long `heal` waits for the pending clock reading. The rest of the run waits meanwhile.
+/// How long `heal` waits for the pending clock reading. It is short, because the fault schedule is blocked meanwhile.
 const LAST_READING_TIMEOUT: Duration = Duration::from_millis(20);
 
 const SKEW_NOT_READ: &str = "a clock fault did not reach the server: no process on the target's `port` got a skewed \
@@ -139,11 +139,11 @@ impl Clock {
         cx: &mut FaultContext<'_>,
     ) -> Result<()> {
         let Some(reading) = &mut self.reading else { return Ok(()) };
-        let Ok(measured) = timeout(limit, reading).await else { return Ok(()) };
+        let Ok(task_result) = timeout(limit, reading).await else { return Ok(()) };
         self.reading = None;
         // The node may be killed or paused. A later reading will succeed.
-        let Ok(Ok(measured)) = measured else { return Ok(()) };
-        let measured = cx.cluster.clock(&self.act.node)?.isolate_skew(&measured, slot)?;
+        let Ok(Ok(all_skews)) = task_result else { return Ok(()) };
+        let measured = cx.cluster.clock(&self.act.node)?.isolate_skew(&all_skews, slot)?;
         let is_first = cx.evidence.notes().is_empty();
         cx.evidence
             .note(if is_first { "clock at first" } else { "clock at last" }, measured.to_string());

@@ -1,4 +1,4 @@
-//! The `hold` fault: queues the packets between a node and its peers, and delivers them all when it heals.
+//! The `hold` fault: queues the packets between a node and its peers, and delivers them all when the fault ends.
 
 use cluster::PacketQueueCounts;
 use plan::fault::direction::Direction;
@@ -48,7 +48,7 @@ impl HoldAct {
 
 /// The state of one active `hold` fault.
 pub struct Hold {
-    /// The directed links whose packets are queued, in the form of Jepsen's grudge.
+    /// The directed links whose packets are queued. As in Jepsen, a `Grudge` lists whom each node cannot hear from.
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.
     before: PacketQueueCounts,
@@ -98,7 +98,7 @@ impl Fault for Hold {
     }
 
     fn describe_options(_: &HoldSpec) -> OptionsInfo {
-        // In an *outage*, some nodes miss the writes of the others.
+        // This fault counts as an *outage*: while it lasts, some nodes do not receive the writes of the others.
         OptionsInfo { is_outage: true, ..OptionsInfo::default() }
     }
 
@@ -107,7 +107,7 @@ impl Fault for Hold {
     }
 }
 
-/// Returns the eligible nodes that have a peer.
+/// Returns the nodes that the fault may target: those of `spec.nodes`, or of the whole cluster, that have a peer.
 fn candidates(spec: &HoldSpec, suite: &Suite) -> Vec<String> {
     let mut nodes = suite.nodes_or_all(&spec.nodes);
     nodes.retain(|node| !peers(spec, suite, node).is_empty());

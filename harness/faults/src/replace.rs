@@ -1,4 +1,5 @@
-//! The `replace` fault: kills a member, deletes its data, and lets a spare node take its place. See `membership`.
+//! The `replace` fault: kills a cluster member, deletes its data, and lets a *spare* (a node outside the cluster) take
+//! its place. This file chooses the two nodes, and the module `membership` carries out the change.
 
 use std::slice;
 
@@ -20,7 +21,7 @@ pub struct Replacement {
 
 impl_affected!(Replacement.lost);
 
-/// Replaces a dead member by a spare node, which is a node outside the cluster.
+/// The `replace` fault.
 pub struct Replace;
 
 impl Fault for Replace {
@@ -61,7 +62,7 @@ impl Fault for Replace {
         members: &MembershipSnapshot,
     ) -> Result<Replacement, String> {
         let Replacement { lost, by } = act;
-        members.first_spare(by)?;
+        members.first_spare(by)?; // Fails with a specific reason if there is no spare at all.
         members.available_members(lost).next().ok_or("no member can be lost now")?;
         let spares = by.iter().filter(|node| members.spares.contains_key(*node));
         let mut pairs = members.available_members(lost).cartesian_product(spares);

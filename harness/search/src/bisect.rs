@@ -1,7 +1,7 @@
 //! `schism bisect`: binary search for the first build of a server that shows a violation.
 //!
 //! Each build is run several times, because a violation may show in only one run of ten. A build is good if its verdict
-//! is valid, and bad if it is invalid. One with an unknown verdict is skipped, as by `git bisect skip`.
+//! is valid, and bad if it is invalid. A build with an unknown verdict is skipped, as by `git bisect skip`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -25,17 +25,17 @@ pub struct BuildResult {
 }
 
 impl BuildResult {
-    /// Runs `build` `times` times with each seed, below `root`. Fails only if `executor` is cancelled.
+    /// Runs `build` repeatedly with each seed, in subdirectories of `runs_dir`. Fails only if `executor` is cancelled.
     pub fn run_build(
         build: &RunSubject,
         seeds: Seeds,
-        times: u8,
+        runs_per_seed: u8,
         executor: &Executor,
-        root: &Path,
+        runs_dir: &Path,
     ) -> Result<BuildResult> {
         let mut result = BuildResult::default();
-        let jobs = iproduct!(1..=times, seeds.iter())
-            .map(|(repeat, seed)| build.job(seed, root.join(format!("seed-{seed}-{repeat}"))));
+        let jobs = iproduct!(1..=runs_per_seed, seeds.iter())
+            .map(|(repeat, seed)| build.job(seed, runs_dir.join(format!("seed-{seed}-{repeat}"))));
         let work = |job: &_| Ok(executor.run(job).and_then(ProcessOutput::outcome));
         executor.for_each(jobs, work, |_, outcome| {
             match outcome {
@@ -52,9 +52,9 @@ impl BuildResult {
 
     /// Returns `Invalid` if any run was invalid, and `Valid` only if all runs completed and most were valid.
     pub fn verdict(&self) -> Verdict {
-        let is_decided =
+        let has_enough_verdicts =
             self.errors.is_empty() && self.count(Verdict::Unknown) * 2 < self.verdicts.len();
-        let unknown_reason = (!is_decided)
+        let unknown_reason = (!has_enough_verdicts)
             .then(|| checker::Reason::NotExercised.because("too few runs had a verdict"));
         Verdict::of(self.count(Verdict::Invalid) > 0, unknown_reason.as_slice())
     }
@@ -78,7 +78,7 @@ impl fmt::Display for BuildResult {
     }
 }
 
-/// Returns the indices of the builds that may be the first bad one: a bad build, and the skipped ones before it.
+/// Returns the range of builds that may be the first bad one. It is longer than one if adjacent builds were skipped.
 ///
 /// *Requires* that build 0 is good, that build `bad` is bad, and that all builds after a bad one are bad.
 pub fn first_bad<E>(

@@ -1,4 +1,5 @@
-//! Enters the namespaces in which `crash-points` and `replay` test recovery from the files that a crash has left.
+//! Setup shared by `schism crash-points` and `schism replay`, which restart a program on the files that a simulated
+//! crash has left. They do so in a sandbox of Linux namespaces.
 
 use cluster::network_mode::NetworkMode;
 use crash::UsageError;

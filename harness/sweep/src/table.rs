@@ -1,5 +1,5 @@
 //! The table file of `schism sweep` and `schism matrix`. Its `rows` are cluster configurations with workloads, and its
-//! `columns` are faults with phases. Each pair of a row and a column becomes a suite, one cell of a [`Grid`].
+//! `columns` are faults with the run's timing. Each pair of a row and a column becomes a suite, one cell of a [`Grid`].
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,8 @@ pub struct Table {
     rows: IndexMap<String, Row>,
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     columns: IndexMap<String, Column>,
-    /// The expected verdicts: a header (`row`, then column names), then a line for each row with its name and cells.
+    /// The expected verdicts, as lines of text cells. The first line is a header: the word `row`, then column names.
+    /// Each further line has the name of a row, then the properties that should hold or be violated in each column.
     #[serde(default, skip_serializing, rename = "table")]
     predictions: Option<Vec<Vec<Option<String>>>>,
     /// Maps the abbreviations used in the predictions, such as `LIN`, to checkers.
@@ -60,7 +61,7 @@ impl Table {
         Ok(Table { source: Some((name.to_owned(), text.to_owned())), ..table })
     }
 
-    /// Returns a grid with a cell for each row under each of the table's columns and each predefined fault in `faults`.
+    /// Returns the full grid of rows and columns. `faults` adds a column for each predefined fault that the user chose.
     pub fn to_grid(&self, faults: &FaultSelection) -> Result<Grid> {
         if self.rows.is_empty() {
             let error = ValidationError::at(yaml_path!["rows"], "names no configuration");
@@ -81,7 +82,7 @@ impl Table {
         Ok(grid)
     }
 
-    /// Returns a grid of only the cells that have an entry in the predictions, in that order.
+    /// Returns a grid of only the cells that have an entry in `predictions`, in the order of those entries.
     pub fn to_predicted_grid(&self) -> Result<Grid> {
         self.predicted_cells().map_err(|error| self.locate_error(error))
     }

@@ -34,15 +34,14 @@ pub use selection::{Selection, Shard};
 
 use crate::executor::{Cancelled, Executor, Job, ProcessOutput};
 
-/// The message of a run that has no verdict because it was stopped.
 const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
-/// For each status, this many runs keep their counterexample in the record, which bounds its size. The limit is doubled
-/// for a run with a failure that is not in the record yet.
+/// To bound the record's size, only this many runs of each status (such as invalid) keep their counterexample in it.
+/// A run that shows a new kind of failure keeps its counterexample until twice this number is reached.
 const DETAILED_MAX: usize = 50;
 /// After this many harness errors in a row in runs on remote hosts, a host is assumed to be down.
 const HOST_ERRORS_MAX: usize = 5;
 
-/// The parameters of one invocation.
+/// The settings of a batch.
 pub struct Batch {
     /// The suites of `selection`, by name.
     pub suites: BTreeMap<String, BatchSuite>,
@@ -56,7 +55,7 @@ pub struct Batch {
     pub fail_fast: bool,
     /// Which run directories remain afterwards.
     pub keep: KeepPolicy,
-    /// How often a run is repeated if it is unknown because of the test or the machine.
+    /// How often a run is retried if its verdict is unknown for a reason other than the server, such as a busy machine.
     pub retries: u8,
 }
 
@@ -86,7 +85,7 @@ pub enum KeepPolicy {
 pub enum BatchEvent<'e> {
     /// The record was created. Holds the number of planned runs.
     Started(usize),
-    /// A run has started; its status is still "cut short".
+    /// A run has started. Until it ends, the record lists it as "cut short", which is right if this process is killed.
     RunStarted(&'e Run),
     /// A run has its final status.
     RunEnded(&'e Run),
@@ -110,7 +109,7 @@ impl Batch {
         let tasks = planned.into_iter().map(|(suite, seed)| {
             let run = self.unfinished_run(suite, seed);
             recorder.borrow_mut().add(run.clone());
-            // If saving fails, the run stays listed as not started. A lasting error is reported when it ends.
+            // If saving fails, the run stays listed as not started. The save at its end reports a lasting error.
             let _ = recorder.borrow().save();
             on_event(BatchEvent::RunStarted(&run));
             run
@@ -135,7 +134,7 @@ impl Batch {
             },
         );
         for suite in self.suites.keys() {
-            // This fails, as intended, if runs of the suite were kept.
+            // Remove the suite's directory if it is empty. The call fails, as intended, if runs were kept in it.
             let _ = fs::remove_dir(self.directory.join(suite));
         }
         let cancelled: Option<Cancelled> = result.err().map(anyhow::Error::downcast).transpose()?;

@@ -1,5 +1,6 @@
-//! Derives the verdict of `schism compare` for two sets of runs (*sides*). It is invalid if the second side is worse. A
-//! *gap* is a reason for an unknown verdict, which a *waiver* can accept.
+//! Derives the verdict of `schism compare` for two sets of runs, the *sides* `before` and `after`. The verdict is
+//! invalid if `after` is worse. A *gap* is a reason to distrust the comparison, such as too few runs. It makes the
+//! verdict unknown, unless the user accepts it with a *waiver*. A *ruling* is a verdict together with its gaps.
 
 use checker::{Gap, Reason, Ruling, Undecided, Waiver};
 use itertools::Itertools as _;
@@ -11,7 +12,6 @@ use super::{
 /// A latency or throughput ratio (after / before) beyond these limits is a gap even if it is not significant.
 const LATENCY_RATIO_MAX: f64 = 3.0;
 const RATE_RATIO_MIN: f64 = 2.0 / 3.0;
-/// The most metrics that one message names.
 const NAMES_MAX: usize = 6;
 
 impl MetricChange {
@@ -39,11 +39,12 @@ impl Comparison {
             Ok(check) => Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
             Err(gap) => gap,
         }));
+        // Compare again without the time by which the load generator sent requests late. The outcome must be the same.
         let undelayed =
             Comparison::with_alpha(&before.undelayed(), &after.undelayed(), are_paired, ALPHA);
         if comparison.is_slower() != undelayed.is_slower() {
             let both = [&comparison, &undelayed].into_iter();
-            let worse = names(both.flat_map(|side| side.metrics_with_change(Difference::Worse)));
+            let worse = names(both.flat_map(|it| it.metrics_with_change(Difference::Worse)));
             let detail = format!("the generator's delays decide whether these are worse: {worse}");
             gaps.push(Reason::LateGenerator.because(detail));
         }
@@ -65,7 +66,7 @@ impl Comparison {
         Comparison { gaps, waived: conditions::waived(&old, &new), ..comparison }
     }
 
-    /// Returns the verdict. A slower second side is a violation only if the sides are comparable.
+    /// Returns the verdict. A slowdown is no violation if an unwaived gap, such as another machine, could explain it.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         let undecided = self.gaps.iter().cloned().chain(self.unclear()).map(Gap::from);
         let gaps = undecided.chain(self.omissions().map(Gap::scope)).collect_vec();

@@ -15,7 +15,7 @@ use workloads::bench::BenchProtocol;
 
 use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
 
-/// When a test suite is run as a benchmark: the keys that are always used, and those used only with `--faults`.
+/// An ordinary test suite can also run as a benchmark. These keys of it apply, and `FAULT_KEYS` too with `--faults`.
 const USED_KEYS: [&str; 9] =
     ["suite", "about", "variables", "found-by", "bug", "cluster", "timeouts", "faults", "waive"];
 const FAULT_KEYS: [&str; 3] = ["phases", "swarm", "must-elect-within"];
@@ -37,11 +37,11 @@ pub(super) struct Document {
     phases: Option<Phases>,
     #[serde(default, with = "singleton_map_recursive")]
     faults: Vec<FaultSpec>,
+    /// Whether only a random subset of the faults is injected (swarm testing). Only a test suite can set it.
     #[serde(skip)]
     swarm: bool,
     #[serde(skip)]
     must_elect_within: Option<Duration>,
-    /// Whether the file has faults that will not be injected.
     #[serde(skip)]
     omits_faults: bool,
     #[serde(skip)]
@@ -87,9 +87,10 @@ impl Document {
             return Err(ValidationError::at(path, "is not supported in a benchmark"));
         }
         let unsupported = |why: &str| ValidationError::at(yaml_path!["cluster", "target"], why);
-        let client_protocol = suite.cluster.target().info.protocol.clone();
-        let client_protocol = client_protocol
+        let declared_protocol = suite.cluster.target().info.protocol.clone();
+        let client_protocol = declared_protocol
             .ok_or_else(|| unsupported("a benchmark needs a built-in or subprocess client"))?;
+        // Prefer a keyspace without siblings (concurrent versions), because with them each write needs a read first.
         let default_keyspace =
             self.cluster.keyspaces.iter().min_by_key(|(_, keyspace)| has_siblings(keyspace));
         let file = self.bench.clone();
@@ -99,27 +100,27 @@ impl Document {
             .ok_or_else(|| unsupported("has no keys with values to measure"))?;
         let allows_many_connections =
             !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
-        let connections =
+        let default_connections =
             if spike.is_some() && allows_many_connections { Spike::CONNECTIONS } else { 32 };
         let keyspace = options.keyspace.clone().or(file.keyspace);
         let distribution = options.distribution.or(file.distribution);
         let is_overridden =
             |old: &Threshold| options.thresholds.iter().any(|new| new.replaces(old));
-        let kept = file.thresholds.iter().filter(|old| !is_overridden(old));
+        let file_thresholds = file.thresholds.iter().filter(|old| !is_overridden(old));
         let mut benchmark = Benchmark {
             keyspace: keyspace
                 .unwrap_or(default_keyspace.map_or("bench", |entry| entry.0).to_owned()),
             distribution: distribution.unwrap_or(mix.usual_distribution()),
             records: options.records.or(file.records).unwrap_or(10_000),
             value_bytes: options.value_bytes.or(file.value_bytes).unwrap_or_default(),
-            connections: options.connections.or(file.connections).unwrap_or(connections),
+            connections: options.connections.or(file.connections).unwrap_or(default_connections),
             pipeline: options.pipeline.or(file.pipeline).unwrap_or(1),
             rates: options.rates.clone().or(file.rates).unwrap_or(vec![Pace::Ramp]),
             arrivals: options.arrivals.or(file.arrivals).unwrap_or(Intervals::Constant),
             warm_up: options.warm_up.or(file.warm_up).unwrap_or(Duration::from_secs(1)),
             duration: options.duration.or(file.duration).unwrap_or(self.default_duration(spike)),
             timeout: options.timeout.or(file.timeout).unwrap_or(Duration::from_secs(2)),
-            thresholds: kept.chain(&options.thresholds).copied().collect(),
+            thresholds: file_thresholds.chain(&options.thresholds).copied().collect(),
             omits_faults: self.omits_faults,
             unused_settings: self.unused_keys.clone(),
             suite,
@@ -131,6 +132,7 @@ impl Document {
         benchmark.validate(options.is_external)?;
         self.add_faults(&mut benchmark)?;
         benchmark.validate_periods(options)?;
+        // By default, latency must recover from a load spike within half of the time that is measured after it.
         if let Some(spike) = spike {
             let recovery =
                 Threshold::recovery(benchmark.duration.saturating_sub(spike.span().end) / 2);
@@ -141,7 +143,7 @@ impl Document {
         benchmark
             .unused_settings
             .extend(self.unused_settings(&benchmark, options).map(str::to_owned));
-        benchmark.suite.cluster.scale = None;
+        benchmark.suite.cluster.scale = None; // A benchmark does not autoscale the cluster.
         Ok(benchmark)
     }
 

@@ -1,4 +1,5 @@
-//! The settings of a benchmark's load, shared by the file and the command line. A *step* measures one request rate.
+//! The settings of a benchmark's load, shared by its YAML file and the command line. A *step* measures one request
+//! rate, and a *spike* briefly raises that rate. A *gate* fails a CI job if the results are worse than a baseline.
 
 use std::fmt;
 use std::time::Duration;
@@ -20,11 +21,11 @@ use super::{Pace, Spike, Threshold};
 #[command(next_help_heading = "Load (overrides the keys of `bench` in the file)")]
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub struct Options {
-    /// Whether the servers are already running, with keyspaces that the file need not list.
+    /// Whether `--address` names servers that are already running. The file need not list their keyspaces.
     #[arg(skip)]
     #[serde(skip)]
     pub is_external: bool,
-    /// Whether the result is a gate, or its baseline.
+    /// Whether the results will be compared with a baseline, or saved as one.
     #[arg(skip)]
     #[serde(skip)]
     pub is_gate: bool,
@@ -92,7 +93,7 @@ pub struct Options {
     pub(super) replication: Replication,
 }
 
-/// The intervals between the operations of an open loop.
+/// How operations are spaced in an open loop, which sends at a given rate without waiting for replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Intervals {

@@ -24,11 +24,10 @@ pub struct Threshold {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Limit {
-    /// The highest latency at a percentile.
     Latency(Percentile, Duration),
     /// The highest share of failed and shed operations, in percent.
     Errors(f64),
-    /// The fewest successful operations a second.
+    /// The minimum number of successful operations per second.
     Throughput(u32),
     /// The longest time from the end of a fault or spike until latency is back to normal.
     Recovery(Duration),
@@ -46,7 +45,7 @@ pub(crate) fn split_period(name: &str) -> (Option<Period>, &str) {
 }
 
 impl Threshold {
-    /// Applies to a step without faults and a spike, unless there is another limit for `errors`.
+    /// The default limit for `errors`. It applies only to steps that have neither faults nor a load spike.
     pub(crate) const DEFAULT_ERRORS: Threshold =
         Threshold { period: None, limit: Limit::Errors(1.0) };
 
@@ -81,7 +80,7 @@ impl Threshold {
         Threshold { period: None, limit: Limit::Recovery(limit) }
     }
 
-    /// Whether both limit the same metric in the same period.
+    /// Whether this threshold overrides `other`, because both limit the same metric in the same period.
     pub(super) fn replaces(&self, other: &Threshold) -> bool {
         let is_same = match (self.limit, other.limit) {
             (Limit::Latency(a, _), Limit::Latency(b, _)) => a == b,
@@ -108,17 +107,17 @@ impl Threshold {
         matches!(self.limit, Limit::Recovery(_))
     }
 
-    /// Returns the percentile that it limits.
+    /// Returns the percentile of a latency limit, and `None` for other limits.
     pub fn percentile(&self) -> Option<Percentile> {
         if let Limit::Latency(percentile, _) = self.limit { Some(percentile) } else { None }
     }
 
-    /// Whether every step must meet it. A throughput limit applies only to the fastest step.
+    /// Whether every step must meet this threshold. A throughput limit applies only to the fastest step.
     pub(crate) fn is_for_each_step(self) -> bool {
         !matches!(self.limit, Limit::Throughput(_))
     }
 
-    /// Checks a step against the limit. The result is unknown if the load generator may have caused a miss.
+    /// Checks the measurements of one step. A missed limit is unknown if the load generator was too short of CPU time.
     pub(crate) fn check(self, recording: &Recording) -> Result<Check, Undecided> {
         let step = Step::of(recording);
         let sample = recording.sample(self.period);
@@ -139,7 +138,8 @@ impl Threshold {
         }
     }
 
-    /// Returns successful operations per second, scaled to exactly the requested rate. `None` for an empty period.
+    /// Returns successful operations per second, counting the extra time that the server needed for its backlog. If 1 %
+    /// fewer operations were scheduled than requested, the rate is scaled up by that much. `None` for an empty period.
     fn rate(self, recording: &Recording) -> Option<f64> {
         let sample = recording.sample(self.period);
         let seconds = (sample.duration + sample.queue_growth).as_secs_f64();

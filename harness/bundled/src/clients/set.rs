@@ -1,5 +1,6 @@
-//! The client for sets on the bundled store. A set is one value, and concurrent writes leave several (siblings). An add
-//! writes their union with the causal context of its read, so that it replaces exactly the siblings that it saw.
+//! The client for sets on the bundled store. A set is stored as one value, and concurrent writes leave several versions
+//! of it (*siblings*). A read also returns a *context*, a token that identifies the siblings that it saw. An add writes
+//! their union and the new element with that context, so the store replaces exactly those siblings.
 //!
 //! | operation | requests | value |
 //! |---|---|---|
@@ -19,16 +20,16 @@ use super::mapping::{
     write_with_context,
 };
 
-/// Adding an element that is a multiple of this number always reads first, so that siblings do not pile up.
+/// In every `Adds` mode, an add reads first if its element is a multiple of this, so that siblings do not pile up.
 const MERGE_EVERY: i64 = 8;
-/// The number of keys whose last write a client remembers.
 const REMEMBERED_MAX: usize = 1000;
 
 #[derive(Clone)]
 pub(super) struct SetMapping {
-    /// `adds` says where an add gets its context: from a read (`AfterRead`), the last write (`Chained`), or nowhere.
+    /// `options.adds` says where an add gets its context: from a read (`AfterRead`), from the reply to this client's
+    /// last write (`Chained`), or nowhere (`Blind`), in which case each add creates a new sibling.
     pub(super) options: ClientOptions,
-    /// With `Adds::Chained`, the context and elements of the last write of each key. They replace the next add's read.
+    /// With `Adds::Chained`, the context and elements of each key's last write, which the next add uses without a read.
     pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
 }
 
@@ -43,8 +44,8 @@ impl RespMapping for SetMapping {
             (Function::Read, _) => {
                 let (_, siblings) = read_siblings(connection, key).await?;
                 let is_counted = self.options.count_siblings && siblings.len() > 1;
-                let version = is_counted.then(|| format!("{} siblings", siblings.len()));
-                Ok((Value::Set(union_of_siblings(&siblings).into_iter().collect()), version))
+                let count = is_counted.then(|| format!("{} siblings", siblings.len()));
+                Ok((Value::Set(union_of_siblings(&siblings).into_iter().collect()), count))
             }
             (Function::Add, Value::Int(element)) => {
                 self.add(connection, key, *element).await?;
@@ -66,22 +67,22 @@ impl SetMapping {
         key: &str,
         element: i64,
     ) -> Result<(), FailedStep> {
-        let (adds, last) = (self.options.adds, self.written.remove(key));
+        let (adds, last_write) = (self.options.adds, self.written.remove(key));
         let (context, mut set) = if adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
             let (context, siblings) = read_siblings(connection, key).await?;
             (context, union_of_siblings(&siblings))
         } else {
-            last.unwrap_or_default()
+            last_write.unwrap_or_default()
         };
         set.insert(element);
         let text = elements::encode(&set);
         let request = [b"KV.PUT", key.as_bytes(), text.as_bytes()];
-        let context = write_with_context(connection, &request, &context).await?;
+        let new_context = write_with_context(connection, &request, &context).await?;
         if adds == Adds::Chained {
             if self.written.len() >= REMEMBERED_MAX {
                 self.written.clear();
             }
-            self.written.insert(key.to_owned(), (context, set));
+            self.written.insert(key.to_owned(), (new_context, set));
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! The fault `foreign-disk`: starts a node on a data directory of another cluster, which it should refuse.
 //!
-//! In production this is the volume of a staging cluster, or a disk from before the cluster was rebuilt. The other
-//! cluster has the same name and has deleted the node's keys, so replicating its data shows up as lost writes.
+//! This simulates mounting the volume of a staging cluster by mistake. The other cluster has the same name, and holds
+//! tombstones for some of the node's keys. If the node accepts and replicates them, the checkers report lost writes.
 
 use std::slice::from_ref;
 
@@ -13,7 +13,7 @@ use super::foreign_cluster;
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-/// The nemesis that starts a node on another cluster's data directory. Its act (planned injection) names the node.
+/// The `foreign-disk` fault, and the state of one injection. A plan stores only the node's name for it (its `Act`).
 pub struct ForeignDisk {
     node: String,
     is_injected: bool,
@@ -64,10 +64,10 @@ impl Nemesis for ForeignDisk {
             return Ok(());
         }
         self.is_injected = true;
-        let deleted = replace_with_foreign(cx.cluster.disk(&self.node)?).await?;
-        cx.evidence.note("keys deleted in the other cluster", deleted);
+        let deleted_keys = replace_with_foreign(cx.cluster.disk(&self.node)?).await?;
+        cx.evidence.note("keys deleted in the other cluster", deleted_keys);
         let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);
-        cx.evidence.set_effective(deleted > 0 && start != Some(StartOutcome::Unknown));
+        cx.evidence.set_effective(deleted_keys > 0 && start != Some(StartOutcome::Unknown));
         let outcome = match start {
             Some(StartOutcome::Refused(reason)) => format!("refused: {reason}"),
             Some(StartOutcome::Running) => "it started, and answers".to_owned(),

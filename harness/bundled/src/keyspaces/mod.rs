@@ -29,8 +29,8 @@ impl Keyspaces for BundledStore {
     fn primaries(&self, configuration: &Configuration, key: &str) -> Vec<String> {
         let keyspace = key.split_once(':').and_then(|(name, _)| configuration.keyspaces.get(name));
         let n = keyspace.map_or_else(|| Keyspace::default().n, |keyspace| keyspace.n);
-        let list = ring(configuration).preference(Token::of(key.as_bytes()), n);
-        list.primaries.iter().map(ToString::to_string).collect()
+        let preference_list = ring(configuration).preference(Token::of(key.as_bytes()), n);
+        preference_list.primaries.iter().map(ToString::to_string).collect()
     }
 
     fn configuration(&self, node: &NodeContext) -> Result<Configuration> {
@@ -80,7 +80,7 @@ impl Keyspaces for BundledStore {
     }
 }
 
-/// Reads the configuration with which `node` starts next.
+/// Reads the configuration file of `node`. Edits of that file take effect when the node next starts.
 pub(crate) fn read_config(node: &NodeContext) -> Result<store::Config> {
     let path = node.local_directory.join(CONFIG_FILE);
     let text = std::fs::read_to_string(&path)
@@ -88,7 +88,7 @@ pub(crate) fn read_config(node: &NodeContext) -> Result<store::Config> {
     yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
 }
 
-/// Builds the ring from each node's weight, site (data centre and rack) and the seed of its tokens.
+/// Builds the ring from each node's weight, site (data centre and rack) and the seed of its tokens (ring positions).
 fn ring(Configuration { weights, sites, token_seeds: seeds, .. }: &Configuration) -> Ring {
     let id = |node: &str| NodeId::new(node).expect("nodes are named n1, n2, …");
     let sites = sites.iter().map(|(node, site)| {
@@ -99,7 +99,7 @@ fn ring(Configuration { weights, sites, token_seeds: seeds, .. }: &Configuration
     Ring::with_seeds(weights, sites.collect(), &seeds)
 }
 
-/// Returns the replica sets of `node`, named as in its Merkle roots: `accounts/n1,n2,n3`.
+/// Returns the replica sets (groups of nodes that store the same keys) of `node`, such as `accounts/n1,n2,n3`.
 pub fn replica_sets(configuration: &Configuration, node: &str) -> BTreeSet<String> {
     let ring = ring(configuration);
     let sets = configuration.keyspaces.iter().flat_map(|(name, keyspace)| {
@@ -110,7 +110,7 @@ pub fn replica_sets(configuration: &Configuration, node: &str) -> BTreeSet<Strin
     sets.collect()
 }
 
-/// Asks `node` whether its replica sets are those of `configuration`.
+/// Whether `node` runs with `configuration`. A node reports one Merkle root per replica set, so their names show this.
 pub(crate) async fn has_adopted(
     configuration: &Configuration,
     node: &str,

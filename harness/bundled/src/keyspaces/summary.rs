@@ -1,4 +1,5 @@
-//! Describes each keyspace's replication settings (policy, N, R, W) in one line, for the header of a report.
+//! Describes the replication settings of each keyspace (a key prefix) in one line, for the header of a report: its
+//! conflict policy, its number of replicas N, and how many of them must answer a read (R) and a write (W).
 
 use std::collections::BTreeMap;
 
@@ -7,12 +8,11 @@ use plan::{Plan, configuration};
 use store::Level;
 use store::config::overlap;
 
-/// Returns the replication settings of each keyspace for the header of the report. If faults of the
-/// plan reconfigure a keyspace, its settings are listed in order.
+/// Returns the line for each keyspace. If faults reconfigure a keyspace, its line lists all its settings in order.
 pub(super) fn describe_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
-    let sequence = configuration::sequence(&plan.suite, &plan.faults).unwrap_or_default();
+    let timeline = configuration::sequence(&plan.suite, &plan.faults).unwrap_or_default();
     let describe = |name: &String| {
-        let settings = sequence.iter().filter_map(|(_, configuration)| {
+        let settings = timeline.iter().filter_map(|(_, configuration)| {
             let keyspace = configuration.keyspaces.get(name)?;
             Some(describe_keyspace(keyspace, &configuration.replicas_per_datacentre(keyspace.n)))
         });
@@ -21,8 +21,7 @@ pub(super) fn describe_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
     plan.suite.cluster.keyspaces.keys().map(|name| (name.clone(), describe(name))).collect()
 }
 
-/// Returns the replication settings of a keyspace in one line, without those that are the default.
-/// `replicas` are the numbers of its replicas in each data centre.
+/// Describes a keyspace, omitting options that have their default. `replicas` has its replica count per data centre.
 fn describe_keyspace(keyspace: &store::Keyspace, replicas: &[usize]) -> String {
     let store::Keyspace { policy, n, r, w, quorum, .. } = keyspace;
     let store::Keyspace { causality, vector_limit, max_siblings, .. } = keyspace;
@@ -32,17 +31,18 @@ fn describe_keyspace(keyspace: &store::Keyspace, replicas: &[usize]) -> String {
         vector_limit.map(|limit| format!(" vector-limit={limit}")),
         max_siblings.map(|limit| format!(" max-siblings={limit}")),
     ];
-    let places = match replicas.len() {
+    let per_centre = match replicas.len() {
         0 | 1 => String::new(),
         count => format!(" in each of {count} data centres"),
     };
     let warning = overlap_warning(*r, *w, replicas);
-    format!("{policy} N={n}{places} R={r} W={w}{}{warning}", options.iter().flatten().join(""))
+    format!("{policy} N={n}{per_centre} R={r} W={w}{}{warning}", options.iter().flatten().join(""))
 }
 
-/// Returns a warning to append if read and write quorums need not overlap, so that reads may be stale; otherwise "".
+/// Returns a warning that reads may be stale if read and write quorums need not overlap, and otherwise "".
 fn overlap_warning(r: Level, w: Level, replicas: &[usize]) -> &'static str {
     let is_single_centre = replicas.len() < 2;
+    // Local levels such as `LOCAL_QUORUM` overlap only if the read and the write use the same data centre.
     match overlap((r, replicas), (w, replicas)) {
         true if is_single_centre || !(r.is_local() && w.is_local()) => "",
         true => ", and a read may miss what was written in another data centre",

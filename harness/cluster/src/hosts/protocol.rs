@@ -5,8 +5,8 @@
 //!         ◀─ Reply to each call, Alive for each heartbeat, Status ──────
 //! ```
 //!
-//! Both ends are the same build, so the format has no version. Messages arrive in order, and the agent sends the
-//! process status before its reply to a request or a command. So the harness never sees a stale status after a kill.
+//! Both ends are the same build, so the format has no version. Messages arrive in order, and the agent sends a `Status`
+//! before it replies to a `NodeCall::Request` or `NodeCall::Order`. So the status is never stale after a kill.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -19,14 +19,13 @@ use serde_json::Value;
 
 use crate::instance::{MachineRequest, NodeSetup, ProcessCommand};
 
-/// The line that an agent prints when it has started.
 pub(super) const READY: &str = "schism: ready";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToAgent {
     /// A call, with the id that its reply will carry.
     Call(u64, AgentCall),
-    /// Keeps the agent and its partitions alive.
+    /// Shows that the harness still runs. Without heartbeats the agent exits, and its firewall rules expire.
     Heartbeat,
     /// Tells the agent to clean up and exit.
     Leave,
@@ -34,7 +33,7 @@ pub(super) enum ToAgent {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum AgentCall {
-    /// The first call. Answered by [`Welcome`].
+    /// The first call, which the agent answers with [`Welcome`].
     Hello(Hello),
     Firewall(FirewallCall),
     Node(NodeCall),
@@ -57,9 +56,8 @@ impl AgentCall {
 pub(super) struct Hello {
     /// The node's address, if the suite sets one.
     pub(super) address: Option<Ipv4Addr>,
-    /// The ports on which the node will listen.
     pub(super) ports: Vec<u16>,
-    /// Whether its server is not the bundled store, and so needs namespaces.
+    /// Whether the server must run in Linux namespaces. Every server except schism's bundled store does.
     pub(super) needs_sandbox: bool,
 }
 
@@ -67,7 +65,7 @@ pub(super) struct Hello {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Welcome {
     pub(super) address: Ipv4Addr,
-    /// The node's directory.
+    /// The directory that holds all files of the node.
     pub(super) home: PathBuf,
     /// The path of the `schism` binary.
     pub(super) program: PathBuf,
@@ -78,7 +76,7 @@ pub(super) struct Welcome {
 /// A call to the host's nftables firewall, which implements partitions.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum FirewallCall {
-    /// Creates the table, without blocking anything.
+    /// Creates the nftables table, without blocking anything. Partitions will never block `open_ports`.
     Install { peers: Vec<Ipv4Addr>, open_ports: BTreeSet<u16> },
     /// Drops packets from these peers, and from no others.
     Cut(Vec<Ipv4Addr>),
@@ -86,7 +84,7 @@ pub(crate) enum FirewallCall {
     Dropped,
     /// Drops packets of one port from these peers.
     BlockPort { fault: u64, port: u16, peers: Vec<Ipv4Addr> },
-    /// Removes the `BlockPort` rule of the fault with this number. Replies as `Dropped` does.
+    /// Removes the `BlockPort` rule of the fault with this number. Returns the number of dropped packets for each peer.
     UnblockPort(u64),
 }
 
@@ -95,23 +93,18 @@ pub(crate) enum FirewallCall {
 pub(crate) enum NodeCall {
     /// Writes the node's files. It must precede all other node calls.
     Create(Box<NodeSetup>),
+    /// Reads or changes the node's surroundings, such as its data directory.
     Request(MachineRequest),
+    /// Controls the node's process, for example to start or kill it.
     Order(ProcessCommand),
     /// Runs the command line `words` and returns its output, without blocking other calls.
-    Run {
-        environment: BTreeMap<String, String>,
-        words: Vec<String>,
-        timeout: Duration,
-    },
+    Run { environment: BTreeMap<String, String>, words: Vec<String>, timeout: Duration },
     /// Begins to measure how long the host's disk takes for an fsync.
     WatchDisk,
     /// Ends the measurement of `WatchDisk`. Returns the duration of the slowest fsync, or `None`.
     SlowestSync,
     /// Measures the offset of the server's clock from the host's, without blocking other calls.
-    ReadClock {
-        client: SocketAddr,
-        timeout: Duration,
-    },
+    ReadClock { client: SocketAddr, timeout: Duration },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -130,7 +123,7 @@ impl FromAgent {
     }
 }
 
-/// The state of a node's last process.
+/// The state of the most recently started process of a node.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ProcessStatus {
     pub(crate) exit: Option<ExitEvidence>,

@@ -1,5 +1,5 @@
-//! TLS for health checks and metrics. As in the probes of Kubernetes, any certificate is accepted:
-//! the run itself has started the server, at an address that no certificate names.
+//! The TLS client for health checks and metrics requests. Like Kubernetes' health probes, it accepts any certificate,
+//! because the harness itself started the server, at a temporary address for which no certificate is valid.
 
 use std::sync::Arc;
 

@@ -17,12 +17,12 @@ use crate::members::MemberState;
 /// The exit code of a Rust program that has panicked.
 pub(crate) const PANIC_EXIT_CODE: i32 = 101;
 
-/// Which other nodes stop at the same time. The more do, the more errors are tolerated.
+/// Which other nodes stop at the same time. Errors that their absence may have caused are tolerated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ShutdownScope {
     /// No other node stops, because a fault tests this node's shutdown.
     Alone,
-    /// Other nodes of the same server may stop too.
+    /// Other nodes that run the same server program may stop too.
     WithPeers,
     /// Services that the node depends on stop too, so it may fail to finish its work.
     WithDependencies,
@@ -39,7 +39,7 @@ enum ShutdownOutcome {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum LogSeverity {
     Nothing,
-    /// A fatal error or an exception, which may only acknowledge the signal.
+    /// A fatal error or an exception. It may be harmless, as some programs raise one to handle the stop signal.
     Error,
     /// A panic or a failed assertion.
     Panic,
@@ -78,16 +78,16 @@ fn classify(exit: ExitEvidence, logged: LogSeverity, scope: ShutdownScope) -> Sh
         if scope == ShutdownScope::WithDependencies { LogSeverity::Nothing } else { logged };
     match (exit_signal(exit), exit.code) {
         _ if has_fatal_signal(exit) => ShutdownOutcome::Crash,
-        // The log and the exit code disagree: another thread has panicked, or the stop signal raised an exception.
+        // Exit code 0 may hide a panic in a background thread. Code 1 with an error may be just the signal's exception.
         (None, Some(0)) if logged == LogSeverity::Panic => ShutdownOutcome::Unclean,
         (None, Some(1)) if logged == LogSeverity::Error => ShutdownOutcome::Unclean,
-        // Dying of SIGTERM or SIGINT is a normal way to stop. The other stop signals need a handler, so they are clean
-        // only as the exit code of a shell that has trapped and forwarded them.
+        // Dying of SIGTERM or SIGINT is a normal way to stop. A server must handle any other stop signal, so that one
+        // is clean only as an exit code (128 + signal), from a wrapper shell that has trapped and forwarded it.
         (Some(SIGTERM | SIGINT), _)
         | (None, Some(0))
         | (Some(SIGHUP | SIGQUIT | SIGUSR1 | SIGUSR2), Some(_)) => ShutdownOutcome::Clean,
         (Some(_), _) if is_alone => ShutdownOutcome::Unclean,
-        // The harness sent the signal: a wrapper died of the stop signal, or a slow node got SIGKILL.
+        // When several nodes stop, the signal is the harness's: a wrapper died of it, or a slow node got SIGKILL.
         (Some(_), _) => ShutdownOutcome::Clean,
         (None, _) if logged != LogSeverity::Nothing => ShutdownOutcome::Crash,
         (None, Some(PANIC_EXIT_CODE)) if scope != ShutdownScope::WithDependencies => {

@@ -1,6 +1,6 @@
 //! Resolves node selectors, such as `n1`, `role:router` and `leader`, to node names. A *role* is a named node group,
-//! and a *scenario* is a scripted sequence of faults. State selectors such as `leader` and `follower` are positions in
-//! [`NodeBindings::order`], a list of nodes with the leader first. `path` is always the YAML path for errors.
+//! and a *scenario* is a scripted sequence of faults. A *state selector* such as `leader` is resolved at run time, as a
+//! position in the list [`NodeBindings::order`]. The parameter `path` is the YAML location that an error points to.
 
 use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
@@ -20,7 +20,7 @@ pub enum Selector<'a> {
     Role(&'a str),
     /// `all`: every node.
     All,
-    /// `leader`, or with a role, `leader:shard1`.
+    /// A state selector such as `leader`, and the role to which it is limited, if any: `leader:shard1`.
     State(NodeState, Option<&'a str>),
 }
 
@@ -33,11 +33,11 @@ pub enum NodeState {
     Follower,
     /// All nodes that do not lead.
     Followers,
-    /// All but `leader` and `follower`, or all but `first` and `second`.
+    /// All nodes except the first two of [`NodeBindings::order`].
     Others,
-    /// The first node in a scenario's order, whether or not it leads.
+    /// The first node of [`NodeBindings::order`]. Unlike `leader`, it also works on servers that have no leader.
     First,
-    /// The second node in that order.
+    /// The second node of [`NodeBindings::order`].
     Second,
     /// The node that became the leader in a scenario's last `await: new-leader` step.
     NewLeader,
@@ -105,11 +105,11 @@ pub struct NodeBindings {
     pub all: Vec<String>,
     /// The nodes that state selectors index into. If any selector refers to the leader, the leader is first.
     pub order: Vec<String>,
-    /// How many nodes at the end of `order` belong to roles with another leader, and so are not `followers`.
+    /// How many nodes at the end of `order` are not `followers`, because their role (another shard) has its own leader.
     pub other_role_count: usize,
     /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
-    /// All nodes that led at the last `await: leader`. A sharded cluster has several.
+    /// All nodes that were leaders at a scenario's last `await: leader` step. A sharded cluster has several.
     pub leaders: Vec<String>,
 }
 

@@ -1,7 +1,7 @@
 //! A *scenario* is a script whose steps start and stop faults, and wait for events. A *round* is one pass through it.
 //!
-//! Steps select nodes by their state, such as `leader`. A plan stores these selectors and a seed. At the start of each
-//! round, the run creates `NodeBindings`, which map the selectors to node names.
+//! Steps name nodes with *selectors* such as `leader`. The leader is known only at run time, so a plan stores the
+//! selectors and a seed. At the start of each round, the run *binds* the selectors to node names (`NodeBindings`).
 
 mod description;
 mod entry;
@@ -27,9 +27,9 @@ use crate::fault::{FaultTag, FilePattern, selector};
 use crate::schema::values::{DurationText, Selectors};
 use crate::suite::{Suite, ValidationResult, bail_at};
 
-/// The key, in a fault's recorded evidence, of the round in which a scenario started that fault.
+/// The label under which the history notes, for a fault, in which round a scenario started it.
 pub const ROUND_KEY: &str = "scenario round";
-/// The key, in a scenario's recorded evidence, of the number of complete rounds.
+/// The label under which the history notes how many rounds a scenario completed.
 pub const ROUNDS_COMPLETED_KEY: &str = "rounds completed";
 
 /// The built-in scenarios by name.
@@ -40,13 +40,13 @@ pub static BUILT_IN_SCENARIOS: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> =
             .expect("tests parse the library")
     });
 
-/// A scenario in a plan. It has its own copy of the steps, so that a changed library does not affect replays.
+/// A scenario in a plan. It has its own copy of the steps, so that changes to built-in scenarios do not affect replays.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ScenarioAct {
     /// The name in histories and reports.
     pub name: String,
-    /// The nodes that other process faults must avoid. This is every node, because a step may target any.
+    /// The nodes that no other fault may kill or pause meanwhile. This is every node, because a step may target any.
     pub reserved: Vec<String>,
     /// The nodes that its selectors choose from.
     pub nodes: Vec<String>,
@@ -58,7 +58,7 @@ pub struct ScenarioAct {
     /// How long one `await` may take before its round is abandoned.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Duration>,
-    /// How long the schedule waits for a first complete round after the planned end.
+    /// How long the scenario may run past its planned end if it has not yet completed a round.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub overtime: Option<Duration>,
     /// If set, every round repeats the random choices of the round with this number.
@@ -66,7 +66,7 @@ pub struct ScenarioAct {
     pub round: Option<usize>,
     /// The steps of one round.
     pub steps: Vec<ScenarioStep>,
-    /// Set in an interactive session (`schism up`): the tags of the faults that the cluster is prepared for.
+    /// In an interactive session (`schism up`), the kinds of faults for which the cluster was set up. Otherwise `None`.
     #[serde(skip)]
     pub live_tags: Option<Vec<FaultTag>>,
 }
@@ -75,7 +75,7 @@ pub struct ScenarioAct {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ScenarioStep {
-    /// Injects a fault. `as` gives it a label, and `optional: true` lets it take effect in only one round.
+    /// Injects a fault. `as` gives it a label. With `optional: true`, it need not take effect in every round.
     Start(#[schemars(with = "fault_step::RawStep")] FaultStep),
     /// Heals the oldest active fault of this kind, or the one with this label.
     Stop(String),
@@ -110,7 +110,7 @@ pub enum Trigger {
     NewLeader,
     /// This role has a leader.
     LeaderOf(String),
-    /// This role has another leader than before the faults. That node becomes `new-leader`.
+    /// This role's leader differs from the one before the faults. That node becomes `new-leader`.
     NewLeaderOf(String),
     /// All stopped faults are over: their nodes answer, and their commands have ended.
     Recovery,

@@ -1,5 +1,5 @@
-//! Validates `known-failures`, a suite's list of expected violations that do not fail a CI job. Only suites are
-//! checked, not plans, because a plan from `shrink` or `explore` may lack the workload that an entry names.
+//! Validates `known-failures`, a suite's list of expected violations that do not fail a CI job. The copy in a saved
+//! plan is not validated, because `schism shrink` or `schism explore` may have removed a workload that an entry names.
 
 use std::collections::BTreeSet;
 
@@ -10,14 +10,14 @@ use workloads::WorkloadSpec;
 
 use super::{Suite, ValidationError, ValidationResult, yaml_path};
 
-/// The checks that the harness runs for any workload. `allow-unknown` may name them, since they can be inconclusive.
+/// The checkers that run for any workload. An entry's `allow-unknown`, which tolerates unknown verdicts, may name them.
 const HARNESS_CHECKERS: [&str; 7] =
     ["activity", "evidence", "faults", "quiescence", "reaping", "recovery", "scaling"];
 
-/// The prefix that `schism up` adds to workload keyspaces. It thus appears in the entries that `schism up` suggests.
+/// The prefix that an interactive session (`schism up`) adds to the keyspace (key prefix) of each workload.
 pub const KEYSPACE_PREFIX: &str = "workload-";
 
-/// Strips [`KEYSPACE_PREFIX`] from an entry's keyspace if the suite has that keyspace only without the prefix.
+/// Makes entries that were copied from the output of `schism up` work in normal runs, by removing [`KEYSPACE_PREFIX`].
 pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
     let exists = |name: &str| suite.workloads.iter().any(|entry| entry.workload.keyspace() == name);
     for name in suite.known_failures.iter_mut().filter_map(|entry| entry.keyspace.as_mut()) {
@@ -41,23 +41,23 @@ pub(crate) fn validate(suite: &Suite) -> ValidationResult {
         if suite.known_failures[..index].contains(entry) {
             return Err(error_at("reason", "this entry is listed twice".to_owned()));
         }
-        let require = |key, noun: &str, names: &[String], choices: BTreeSet<&str>| {
+        let require_known = |key, noun: &str, names: &[String], choices: BTreeSet<&str>| {
             names.iter().find(|name| !choices.contains(name.as_str())).map_or(Ok(()), |name| {
                 Err(error_at(key, format!("no {noun} of this suite is called `{name}`"))
                     .help(format!("there are: {}", choices.iter().join(", "))))
             })
         };
         let keyspaces = workloads().map(WorkloadSpec::keyspace).collect();
-        require("keyspace", "keyspace", entry.keyspace.as_slice(), keyspaces)?;
+        require_known("keyspace", "keyspace", entry.keyspace.as_slice(), keyspaces)?;
         let checkers =
             workloads().flat_map(|spec| spec.checkers(suite.cluster.nodes, &Budget::default()));
         let checkers = checkers.map(|checker| checker.name()).chain(HARNESS_CHECKERS).collect();
-        require("allow-unknown", "checker", &entry.allow_unknown, checkers)?;
+        require_known("allow-unknown", "checker", &entry.allow_unknown, checkers)?;
     }
     Ok(())
 }
 
-/// Validates the entries of a `crash-points` test that runs plain commands, and so has no history with anomalies.
+/// Validates the entries of a `schism crash-points` test without a server. It has no history, and so no anomalies.
 pub fn validate_without_server(entries: &[KnownFailure]) -> ValidationResult {
     for (index, entry) in entries.iter().enumerate() {
         let error_at = |key: &str, message: &str| {

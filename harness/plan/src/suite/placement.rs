@@ -1,4 +1,4 @@
-//! Which nodes the clients of a workload use.
+//! The `placement` key of a workload in a suite, which says to which nodes the workload's clients connect.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -37,7 +37,7 @@ pub struct NodeRole {
     /// Whether these nodes get faults, and count in `cluster.nodes`. The default is true, except for a job.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     faults: Option<bool>,
-    /// Whether these nodes must exit with code 0 before the test begins.
+    /// Whether this is a one-off job that must exit with code 0 before the test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     job: Option<bool>,
     /// The roles or nodes that these nodes wait for. The default is that all earlier roles are ready.
@@ -46,22 +46,22 @@ pub struct NodeRole {
     /// When a node is started again after it has exited by itself. The default is never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     restart: Option<RestartPolicy>,
-    /// Whether an exit that `restart` follows is no violation, or the exit codes for which that holds.
+    /// Which exits are not violations if `restart` starts the node again: true for all, or a list of exit codes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     may_exit: Option<MayExit>,
     /// A command that runs after each start of a node, and is repeated until it succeeds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     after_start: Vec<String>,
-    /// Names by which nodes, commands and clients find a node.
+    /// Host names by which nodes, commands and clients reach a node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     host_names: Vec<String>,
-    /// The value of `{{program}}`.
+    /// What `{{program}}` expands to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     program: Option<String>,
     /// The container image of these nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     image: Option<String>,
-    /// The path in the image at which `{{data}}` also appears.
+    /// Where the data directory is also mounted in the container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     volume: Option<String>,
     /// The command that starts a node.
@@ -71,7 +71,7 @@ pub struct NodeRole {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     stop_signal: Option<StopSignal>,
-    /// How long `restart` waits for a clean shutdown. The default is 30 seconds.
+    /// How long the fault `restart` waits for a clean shutdown. The default is 30 seconds.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     stop_timeout: Option<Duration>,
@@ -104,7 +104,7 @@ pub struct NodeRole {
 }
 
 impl NodeRole {
-    /// Returns a role of Compose services. The checks and the port of `target` apply to those that serve clients.
+    /// Converts a role from a Docker Compose file. It gets the checks and port of `target` only if it serves clients.
     pub fn from_compose(role: compose::Role, target: &Description) -> NodeRole {
         let compose::Role { name, nodes, image, port, serves_clients } = role;
         let (image, clients) = (Some(image), Some(serves_clients));
@@ -122,12 +122,12 @@ impl NodeRole {
         }
     }
 
-    /// Returns the key `clients`, or its default.
+    /// Returns the key `clients`. If it is absent, a role serves clients if it is under test and has no `like`.
     pub fn serves_clients(&self) -> bool {
         self.clients.unwrap_or(self.kind() == NodeKind::Tested && self.like.is_none())
     }
 
-    /// Returns the kind that follows from the keys `job` and `faults`.
+    /// Returns whether the nodes are a one-off job, a supporting service that gets no faults, or under test.
     pub fn kind(&self) -> NodeKind {
         match (self.job, self.faults) {
             (Some(true), _) => NodeKind::Job,
@@ -136,7 +136,7 @@ impl NodeRole {
         }
     }
 
-    /// If this role is not under test, returns the first key that it sets although only tested roles may.
+    /// Some keys are allowed only in roles under test. Returns the first such key that a job or supporting role sets.
     pub fn misplaced_key(&self) -> Option<&'static str> {
         let keys = [
             ("faults", self.faults == Some(true)),

@@ -43,7 +43,7 @@ impl Client for BoundedClient {
             let result = timeout(self.client_timeout + GRACE, self.inner.invoke(invocation)).await;
             self.was_cancelled |= result.is_err();
             result.unwrap_or_else(|_| {
-                Completion::Info("the client has ignored its timeout".to_owned())
+                Completion::Info("the client has ignored its timeout".to_owned()) // The outcome is unknown.
             })
         })
     }

@@ -13,7 +13,7 @@ use rustix::time::{
 use tokio::io::unix::AsyncFd;
 use tokio::time::Instant;
 
-/// A timer of the operating system.
+/// A Linux timerfd, registered with Tokio's reactor.
 pub struct PreciseTimer {
     timer: AsyncFd<OwnedFd>,
     /// The deadline for which the timerfd is armed, so that polling again costs no system call.
@@ -33,7 +33,7 @@ impl PreciseTimer {
         Ok(PreciseTimer { timer, armed_deadline: None })
     }
 
-    /// Waits until `moment`. Returns at once if it has passed. Another call may follow one that was cancelled.
+    /// Waits until `moment`. Returns at once if it has passed. This method is cancel-safe.
     pub(crate) async fn wait_until(&mut self, moment: Instant) -> io::Result<()> {
         poll_fn(|context| self.poll_until(context, moment)).await
     }
@@ -56,10 +56,10 @@ impl PreciseTimer {
             }
             let mut ready = ready!(self.timer.poll_read_ready(context))?;
             // Reading clears the expiry. It may be left over from a cancelled wait, so the loop checks the time again.
-            let expired = |timer: &AsyncFd<OwnedFd>| {
+            let read_expiry = |timer: &AsyncFd<OwnedFd>| {
                 rustix::io::read(timer.get_ref(), &mut [0; 8]).map_err(io::Error::from)
             };
-            if let Ok(read) = ready.try_io(expired) {
+            if let Ok(read) = ready.try_io(read_expiry) {
                 read?;
                 self.armed_deadline = None;
             }

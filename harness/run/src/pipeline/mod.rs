@@ -1,11 +1,11 @@
 //! The pipeline of one run, from a plan to a verdict.
 //!
 //! ```text
-//! Plan -setup::enter-> network -run_cluster-> Ending -Pipeline::check-> findings and reports -> Verdict
+//! Plan -setup::enter-> isolated network -run_cluster-> RunEnd -Pipeline::check-> reports and Verdict
 //! ```
 //!
-//! [`Pipeline::execute`] does all steps. Recording a run in a VM and `schism up` call the steps separately, because the
-//! first runs the cluster in the guest, and the second forks in between. Messages for the user go to a [`RunObserver`].
+//! [`Pipeline::execute`] does all steps. Two callers run the steps separately: `schism run --record`, because it runs
+//! the cluster inside a VM, and the interactive `schism up`, because it forks between two steps.
 
 mod check;
 mod error_chain;
@@ -35,7 +35,7 @@ use crate::nemesis::control::LiveSession;
 use crate::progress::ProgressDisplay;
 use crate::progress::signals::Interrupted;
 
-/// Receives the messages of a run.
+/// Receives the messages that a run has for the user.
 pub trait RunObserver {
     /// Shows a line about the setup, a note or a warning. Control characters in `line` are not escaped.
     fn message(&self, line: &str);
@@ -62,16 +62,16 @@ pub struct Pipeline<'a> {
 impl Pipeline<'_> {
     /// Runs the plan, checks its history, and writes the reports.
     ///
-    /// *Requires* a single-threaded process.
+    /// *Requires* a single-threaded process, because Linux lets no other process enter a new user namespace.
     pub fn execute(&self, network_mode: NetworkMode) -> Result<Verdict> {
-        let network_mode = setup::enter(self.plan, network_mode, self.observer)?;
+        let mode_name = setup::enter(self.plan, network_mode, self.observer)?;
         let progress = ProgressDisplay::new(self.plan.faults.len());
-        let ending = run_cluster(self.plan, self.directory, network_mode, &progress, None);
-        self.check(&ending, Some(progress))
+        let run_end = run_cluster(self.plan, self.directory, mode_name, &progress, None);
+        self.check(&run_end, Some(progress))
     }
 }
 
-/// Runs the cluster until its history is complete or a signal arrives, and shows the progress.
+/// Runs the cluster until its history is complete or a signal arrives. With a `session`, the user requests the faults.
 pub fn run_cluster(
     plan: &Plan,
     directory: &RunDirectory,
@@ -89,7 +89,7 @@ pub fn run_cluster(
         result
     })
     .err();
-    let recorder = progress.recorder().filter(|_| progress.finish_history());
+    let recorder = progress.recorder().filter(|_| progress.finish_history()); // `None` without a complete history
     RunEnd {
         network_mode,
         command_findings: None,

@@ -1,8 +1,7 @@
-//! Extends a deadline by *stall time* (`StallTimer`): time in which nodes waited for a CPU, or the harness did not run.
+//! Extends a deadline by *stall time*: the time in which nodes waited for a CPU, or the harness itself was not running.
 //!
 //! A hung server does not wait for a CPU, so it gets no extension. Extensions are limited, so on an overloaded machine
-//! a correct server can still miss its deadline. The history then records the starvation, and the miss is not a
-//! violation.
+//! a correct server can still miss its deadline. The history then records that, and checkers report no violation.
 
 use std::time::Duration;
 
@@ -14,12 +13,12 @@ use cluster::starvation::StallTimer;
 use crate::millis;
 use crate::supervisor::Supervisor;
 
-/// The shortest extension. A shorter one would be too short to see the cluster become quiescent.
+/// The shortest extension. The harness needs about this long to observe that the cluster has become idle.
 const EXTENSION_MIN: Duration = Duration::from_secs(1);
 /// All extensions together are at most this multiple of the timeout.
 pub(crate) const EXTENSIONS_MAX: u32 = 3;
 
-/// The extensions of one deadline.
+/// Tracks the extensions that one deadline has been granted.
 pub(crate) struct StallAllowance {
     timeout: Duration,
     stall_timer: StallTimer,
@@ -29,6 +28,7 @@ pub(crate) struct StallAllowance {
 #[derive(Debug, PartialEq, Eq)]
 enum Expiry {
     Extended(Duration),
+    /// The server had enough CPU time, and still missed the deadline.
     Missed,
     /// The extensions are used up, and at least half of the wait was stall time.
     Starved,
@@ -41,8 +41,8 @@ impl StallAllowance {
 
     /// Returns how much longer to wait now that the deadline has passed, or `None` to give up.
     pub(crate) fn extend(&mut self, supervisor: &Supervisor<'_>) -> Result<Option<Duration>> {
-        let period = self.stall_timer.add(supervisor.cluster.cpu_waits());
-        match decide_expiry(self.timeout, self.granted, period) {
+        let whole_wait = self.stall_timer.add(supervisor.cluster.cpu_waits());
+        match decide_expiry(self.timeout, self.granted, whole_wait) {
             Expiry::Extended(extension) => {
                 self.granted += extension;
                 Ok(Some(extension))
@@ -50,8 +50,8 @@ impl StallAllowance {
             Expiry::Missed => Ok(None),
             Expiry::Starved => {
                 let mut note = StarvedDeadline::default();
-                note.waited_ms = millis(period.stall_time);
-                note.elapsed_ms = millis(period.length);
+                note.waited_ms = millis(whole_wait.stall_time);
+                note.elapsed_ms = millis(whole_wait.length);
                 supervisor.run.recorder.record_note(&note).map(|()| None)
             }
         }
@@ -77,8 +77,7 @@ fn decide_expiry(timeout: Duration, granted: Duration, period: Period) -> Expiry
 mod tests {
     use super::*;
 
-    /// Waits for a stuck server while the machine takes this `share` of all time. Returns how the wait
-    /// ended, and how long it lasted.
+    /// Simulates a wait for a hung server, of which `share` is stall time. Returns how the wait ended, and its length.
     fn wait(timeout: Duration, share: f64) -> (Expiry, Duration) {
         let mut granted = Duration::ZERO;
         loop {

@@ -1,6 +1,6 @@
-//! Autoscaling: grows and shrinks the cluster with its load, by the suite's `cluster.scale` policy. An [`Autoscaler`]
-//! decides. Each is recorded with its reason and the measured load, and is executed like a `join` or `leave`
-//! fault. Membership changes only during the fault phase, so that the cluster can quiesce at the end.
+//! Autoscaling: periodically asks all members for their load (a *survey*), from which an [`Autoscaler`] decides whether
+//! to add or remove a node, by the suite's `cluster.scale` policy. Each decision is recorded in the history, and runs
+//! as a `join` or `leave` fault. Members change only in the fault phase, so that the cluster can settle at the end.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -25,20 +25,18 @@ const CHANGE_WAIT_MAX: Duration = Duration::from_secs(20);
 pub(crate) struct Scaling {
     meter: LoadMeter,
     scaler: Autoscaler,
-    /// The interval between two measurements of the load.
     interval: Duration,
     next_survey: Duration,
     /// The fault phase, as times since the clients started.
     fault_phase: Range<Duration>,
-    /// All nodes, in the order in which they join. They leave in the opposite one.
+    /// All nodes, in the order in which they join. They leave in reverse order.
     nodes: Vec<String>,
-    /// A pending query for the load of all members.
     load_query: Option<JoinHandle<LoadSurvey>>,
     /// The membership change in progress: its fault number, and when it was decided.
     pending_change: Option<(u64, Duration)>,
     /// The fault number for the next change, above those of all planned faults.
     next_fault: u64,
-    /// The index under which changes are recorded, one past the entries of the suite's `faults`.
+    /// Each fault records its index in the suite's list `faults`. Changes are not in it, and use the next free index.
     entry: usize,
 }
 
@@ -47,7 +45,7 @@ impl Scaling {
     pub(crate) fn from_plan(plan: &Plan) -> Option<Scaling> {
         let policy = plan.suite.cluster.scale.clone()?;
         let (phases, nodes) = (&plan.suite.phases, plan.suite.node_names());
-        let last = plan.faults.iter().map(|fault| fault.fault).max();
+        let last_planned_fault = plan.faults.iter().map(|fault| fault.fault).max();
         Some(Scaling {
             meter: LoadMeter::new(nodes.iter().cloned()),
             interval: policy.every,
@@ -57,13 +55,12 @@ impl Scaling {
             nodes,
             load_query: None,
             pending_change: None,
-            next_fault: last.unwrap_or(0) + 1,
+            next_fault: last_planned_fault.unwrap_or(0) + 1,
             entry: plan.suite.faults.len(),
         })
     }
 
-    /// Surveys the load if it is time to, and changes the members if that is decided. `now` is the time
-    /// since clients began to work.
+    /// Starts a survey when one is due, and acts on a finished one. `now` is the time since the clients started.
     pub(crate) async fn poll(
         &mut self,
         now: Duration,
@@ -81,6 +78,7 @@ impl Scaling {
         if !self.fault_phase.contains(&now) {
             return Ok(());
         }
+        // The autoscaler holds while a survey shows a membership change. The nodes may not know of ours yet, so add it.
         if self.pending_change.is_some() {
             survey.change.get_or_insert_with(|| "the last change has yet to begin".to_owned());
         }

@@ -1,7 +1,8 @@
-//! Merges the results of `schism explore` shards that ran the same suites into one exploration that can be resumed.
+//! Merges the *shards* (parallel jobs) of a `schism explore` bug search into one exploration that can be resumed.
 //!
-//! The inputs may overlap: shards, an earlier merge of them, and shards that continue that merge (their base). Each
-//! state lists the IDs of its calls (invocations of `schism explore`), so no run is counted twice. All bugs are kept.
+//! Each input is a *state*, the content of an `explore.json`. Inputs may cover the same runs: they can be shards, an
+//! earlier merge of those, and new shards that resumed that merge and keep a copy of it as their *base*. So each state
+//! lists the IDs of its *calls* (invocations of `schism explore`), and no call is counted twice. All bugs are kept.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,10 +18,9 @@ use results::explore::Bug;
 use super::shard::copy_run;
 use super::{ExplorationState, Explorer};
 
-/// The name of an exploration's subdirectory. If a merge has several explorations, later ones get a number.
 const DIRECTORY: &str = "explore";
 
-/// The saved explorations to merge, grouped by the hash of their search space.
+/// The saved explorations to merge, grouped by the hash of their search space (the suites and faults that they try).
 #[derive(Default)]
 pub struct ExplorationShards(BTreeMap<String, ShardGroup>);
 
@@ -39,7 +39,7 @@ struct Input {
 }
 
 impl ExplorationShards {
-    /// Reads the explorations in `directory` and its subdirectories. Returns an error for each unreadable one.
+    /// Reads the explorations in `directory` and its `explore*` subdirectories. Returns an error for each corrupt one.
     pub fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
         let entries = fs::read_dir(directory).into_iter().flatten().flatten();
         let entries =
@@ -51,7 +51,7 @@ impl ExplorationShards {
 
     fn add_state(&mut self, home: PathBuf) -> Result<()> {
         let mut state = ExplorationState::read(&home)?;
-        // Without call IDs, this state cannot be matched to a batch record. Skip it; the records keep their test cases.
+        // Skip a state that has no call IDs. Its results are still reported from the `batch.json` saved with it.
         if state.calls.is_empty() {
             return Ok(());
         }
@@ -60,6 +60,7 @@ impl ExplorationShards {
         let group = self.0.entry(state.space_id()).or_default();
         group.directories.insert(home.clone());
         if let Some(base) = state.base.take() {
+            // The corpus (the runs that reached new coverage) includes that of the base, which must count only once.
             state.corpus.subtract(&base.corpus);
             group
                 .states
@@ -75,9 +76,9 @@ impl ExplorationShards {
         Ok(())
     }
 
-    /// Writes each merged exploration below `directory`. `command` is how the user calls `schism`.
+    /// Writes each merged exploration below `directory`. `command` is the program name for commands shown to the user.
     pub fn merge_into(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
-        let unite = |(number, group): (usize, ShardGroup)| {
+        let merge_group = |(number, group): (usize, ShardGroup)| {
             let name =
                 if number == 1 { DIRECTORY.to_owned() } else { format!("{DIRECTORY}-{number}") };
             ensure_unused(directory, &name)?;
@@ -97,11 +98,11 @@ impl ExplorationShards {
             let cases = state.results.cases(home);
             Ok(MergedExploration { home: home.clone(), cases, calls: state.calls })
         };
-        (1..).zip(self.0.into_values()).map(unite).collect()
+        (1..).zip(self.0.into_values()).map(merge_group).collect()
     }
 }
 
-/// Whether each bug has a symptom, and no path in `state` leads out of the exploration's directory.
+/// Whether each bug has a symptom (a failure in its first run), and no path leads out of the exploration's directory.
 fn is_well_formed(state: &ExplorationState) -> bool {
     let is_inside =
         |path: &str| Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
@@ -118,18 +119,18 @@ fn is_well_formed(state: &ExplorationState) -> bool {
 impl ShardGroup {
     /// Returns the merged state, and copies the saved runs of its bugs and undecided results to `home`.
     fn merge_into(self, home: &Path) -> Result<ExplorationState> {
-        let unmerged_calls: BTreeSet<String> =
+        let single_shard_calls: BTreeSet<String> =
             self.states.keys().filter(|calls| calls.len() == 1).flatten().cloned().collect();
         let mut parts = self.states.into_values().collect_vec();
-        // Take larger merges first. But a merge whose calls are all present as shards goes last, because those shards
-        // may have run on since.
+        // A call is counted from the first state that has it, so states with more calls go first. But an earlier merge
+        // goes last if all its shards are inputs too, because those shards may have done more runs since that merge.
         parts.sort_by_key(|Input { state: ExplorationState { calls, .. }, .. }| {
-            (calls.len() > 1 && calls.is_subset(&unmerged_calls), Reverse(calls.len()))
+            (calls.len() > 1 && calls.is_subset(&single_shard_calls), Reverse(calls.len()))
         });
         let seed = parts.iter().map(|part| part.state.results.seed).min().unwrap_or_default();
         let mut merged = ExplorationState::new(parts[0].state.space.clone(), seed, None);
         let mut reports = Vec::new();
-        for Input { state, directory: home } in parts {
+        for Input { state, directory: source } in parts {
             let is_new = state.calls.is_disjoint(&merged.calls);
             if state.results.seed == seed {
                 merged.numbers.add(&state.numbers);
@@ -141,7 +142,7 @@ impl ShardGroup {
             merged.calls.extend(state.calls);
             let report = |bug: Bug| {
                 let run =
-                    home.as_ref().map(|dir| dir.join(&bug.directory)).filter(|run| run.is_dir());
+                    source.as_ref().map(|dir| dir.join(&bug.directory)).filter(|run| run.is_dir());
                 (Bug { runs: if is_new { bug.runs } else { 0 }, ..bug }, run)
             };
             reports.push(state.results.bugs.into_iter().map(report).collect());

@@ -1,6 +1,6 @@
 //! Generates the YAML of a starter suite for a Docker Compose file: its client, workload and faults. The `Survey` holds
-//! the guessed role of each service. The `Subject` is what to test: a web application, a known database, the file's own
-//! test services, or unknown servers.
+//! what each service was guessed to be. The `Subject` is what to test: a web application, a known database, a system
+//! whose Compose file brings its own test programs (`OwnTests`), or servers that schism does not recognize.
 
 use std::fmt::Write as _;
 
@@ -20,8 +20,8 @@ const PHASES: &str = "phases: { warm-up: 2s, faults: 30s, recovery: 10s, quiesce
 /// How long each fault lasts when a web application is tested. The next fault is scheduled a second after its end.
 const FAULT_SECONDS: usize = 3;
 
-/// Returns the suite's YAML. `own_client` is the YAML for the user's client, which only unknown servers need.
-pub(crate) fn suite_yaml(survey: &Survey, subject: &Subject, own_client: &str) -> Result<String> {
+/// Returns the suite's YAML. `user_client` is the YAML that names a client, which only unknown servers need.
+pub(crate) fn suite_yaml(survey: &Survey, subject: &Subject, user_client: &str) -> Result<String> {
     let mut text = cluster_yaml(survey)?;
     let nodes = survey.project.nodes();
     let killable = survey.killable_nodes(subject);
@@ -37,7 +37,7 @@ pub(crate) fn suite_yaml(survey: &Survey, subject: &Subject, own_client: &str) -
             write_random_faults(&mut text, &nodes, &nodes, &killable)?;
         }
         Subject::UnknownServers { port } => {
-            writeln!(text, "    {own_client}")?;
+            writeln!(text, "    {user_client}")?;
             if port.is_none() {
                 text += "    port: 7000 # change this to the port on which the servers listen\n";
             }
@@ -99,12 +99,12 @@ fn write_client(text: &mut String, database: &Database) -> Result<()> {
     match client.with_context(|| format!("there is no client for {}", database.target))? {
         Protocol::Command(mut argv) => {
             argv.extend(database.has_replicas.then(|| "--replicas".to_owned()));
-            // Only replica sets have linearizable reads.
+            // MongoDB offers linearizable reads only in a replica set, so a single server needs a weaker read concern.
             let is_standalone = database.target == "mongodb" && database.nodes.len() == 1;
             argv.extend(is_standalone.then(|| "--read-concern=local".to_owned()));
             writeln!(text, "    client: {{ command: {} }}", inline_yaml(&json!(argv)))?;
         }
-        named => writeln!(text, "    client: {}", json!(named).as_str().unwrap_or_default())?,
+        other => writeln!(text, "    client: {}", json!(other).as_str().unwrap_or_default())?,
     }
     if let Some(port) = database.port {
         writeln!(text, "    port: {port}")?;
@@ -131,7 +131,7 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
     let workload = match database.target {
         _ if database.loses_writes.is_some() => "set: { keys: 16, checkers: [convergence] }",
         "mysql" if database.nodes.len() == 1 => "append: {}",
-        // By default, a member of Galera or of a replication group answers reads before it has caught up.
+        // Galera and MySQL Group Replication serve stale reads by default, so the checker `stale-reads` is left out.
         "mysql" if !database.has_replicas => "set: { checkers: [lost-writes, convergence] }",
         "mysql" | "postgres" | "redis" | "nats" | "minio" => "set: {}",
         "mongodb" if database.nodes.len() == 1 => "set: { checkers: [lost-writes] }",
@@ -139,9 +139,9 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
         _ => "register: {}",
     };
     let timeouts = match database.target {
-        // A script that joins the cluster starts each broker twice.
+        // Startup is slow, because a script that joins a broker to the cluster starts that broker twice.
         "rabbitmq" => "startup: 3m, setup: 3m",
-        // Without failover, no election follows a restart, and the timeout `startup` already covers the restart.
+        // Recovery can be short: without failover it needs no election, and `startup` covers the restart itself.
         "postgres" if !database.has_failover => "startup: 2m, setup: 2m, recovery: 40s",
         _ => "startup: 2m, setup: 2m",
     };

@@ -1,5 +1,6 @@
-//! A `RecordedRun` is the input of `replay`, `report`, `check`, `shrink` and `bundle`: a saved plan, crash state or
-//! QEMU recording. It may be a directory, or a *bundle*: an archive from `schism bundle`, packed or unpacked.
+//! A `RecordedRun` is the input of the commands `replay`, `report`, `check`, `shrink` and `bundle`. It is a saved plan,
+//! a *crash state* (the files that a simulated crash left), or a QEMU recording. It is read from a file, a directory,
+//! or a *bundle*, which is an archive from `schism bundle`, packed or unpacked.
 
 mod files;
 mod open;
@@ -32,15 +33,15 @@ pub(crate) struct RecordedRun {
 }
 
 pub(crate) enum RecordedRunKind {
-    /// A plan, alone or with its run. A replay repeats its faults.
+    /// A plan file, or a run directory that contains one. A replay injects the same faults again.
     Plan,
-    /// The data files that a simulated crash has left. It is `None` for an old bundle that lacks them.
+    /// A crash state. The value is `None` for a bundle from an older release, which lacks the saved state.
     CrashState(Option<Box<SavedState>>),
     /// A run that can also be replayed instruction by instruction.
     Recording,
 }
 
-/// Restores the current directory when dropped.
+/// Enters a directory and loads the secrets of its `.env` file. Returns to the previous directory when dropped.
 pub(crate) struct WorkingDirGuard(PathBuf);
 
 impl WorkingDirGuard {
@@ -61,7 +62,6 @@ impl Drop for WorkingDirGuard {
 }
 
 impl RecordedRun {
-    /// Returns the run directory. Fails for a bare plan file.
     pub(crate) fn directory(&self) -> Result<RunDirectory, Failure> {
         if self.path.is_file() {
             let path = shell_word(&self.path);
@@ -84,7 +84,7 @@ impl RecordedRun {
         read_plan(file.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(&file))
     }
 
-    /// Returns the plan for checking the history. If loading fails, retries in the original working directory.
+    /// Returns the plan for checking the history. If that fails, retries in the directory where the run was started.
     pub(crate) fn load_plan_for_check(&self) -> Result<Plan, Failure> {
         self.plan().or_else(|failure| {
             let original = results::events::working_directory(&self.path);
@@ -141,7 +141,7 @@ impl RecordedRun {
         Ok((info.suite, info.seed))
     }
 
-    /// Fails for a crash state, whose failure does not follow from a plan.
+    /// Fails for a crash state, because `shrink` reruns smaller plans, and a crash state is a fixed set of files.
     pub(crate) fn require_shrinkable(&self) -> Result<(), Failure> {
         match self.kind {
             RecordedRunKind::Plan | RecordedRunKind::Recording => Ok(()),

@@ -1,4 +1,4 @@
-//! `--results` and `--output`, which every command with a verdict takes, and the wrapper that writes its result.
+//! The options `--results` and `--output` of every command with a verdict, and `with_reporter`, which obeys them.
 
 use std::path::{Path, PathBuf};
 
@@ -38,7 +38,7 @@ impl ResultOptions {
         ResultOptions { json: false, ..self.clone() }
     }
 
-    /// Does the `work` of `command`, and writes and prints its result, also after an error. Returns the exit code.
+    /// Runs `work`, the body of `command`, then saves and prints the result even after an error. Returns the exit code.
     pub(crate) fn with_reporter(
         &self,
         command: &str,
@@ -47,7 +47,7 @@ impl ResultOptions {
         self.with_reporter_in(command, &default_runs_dir(), work)
     }
 
-    /// Does what `with_reporter` does. Result files that contain secrets are moved to a private directory below `runs`.
+    /// Like `with_reporter`, but the caller chooses `runs`, the directory to which result files with secrets are moved.
     pub(crate) fn with_reporter_in(
         &self,
         command: &str,
@@ -58,22 +58,22 @@ impl ResultOptions {
             // In a child process of a batch, the parent reports the result.
             let is_silent = is_child() && *self == ResultOptions::default();
             let mut reporter = Reporter::start(command, self, is_silent)?;
-            // The work may change the working directory.
+            // Resolve the path now, because `work` may change the working directory.
             let runs = std::path::absolute(runs).unwrap_or_else(|_| runs.to_owned());
             let result = work(&mut reporter);
             if is_silent {
                 return result;
             }
             let results = reporter.recorder.results_dir();
-            let protected =
+            let withheld =
                 results.map_or(Ok(()), |dir| withhold_secrets(dir, &runs, self.include_secrets));
-            reporter.finish(result.and_then(|code| protected.map(|()| code)))
+            reporter.finish(result.and_then(|code| withheld.map(|()| code)))
         };
         report().inspect_err(github::publish_failure)
     }
 }
 
-/// Records a command line that did not parse in its `--results` directory, so that `schism merge` sees the error.
+/// If the command line did not parse, finds `--results` in the raw arguments and saves the error for `schism merge`.
 pub(crate) fn record_wrong_usage(message: &str) {
     let args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
     let mut args =

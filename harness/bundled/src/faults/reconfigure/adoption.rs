@@ -1,6 +1,6 @@
-//! Collects the evidence for the fault `reconfigure`: which nodes run with the new configuration, judging by the
-//! replica sets that they report. Each node is polled from the moment it restarts, and not just once at the end,
-//! because by the time the last node has caught up, another fault may have stopped the first.
+//! Confirms that the fault `reconfigure` took effect. A node has *adopted* the new configuration once it reports the
+//! replica sets (groups of nodes that share keys) that follow from it. Each node is polled from its restart on. One
+//! poll at the end would not do, because another fault may stop the first node before the last one is back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -14,7 +14,7 @@ use crate::keyspaces::has_adopted;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The three values that the fault's evidence can show for a node's configuration.
+/// This constant and the next two are the texts by which the report says which configuration a node has.
 pub(super) const NEW_CONFIGURATION: &str = "the new one";
 const OTHER_CONFIGURATION: &str = "another one";
 const UNKNOWN: &str = "unknown: it does not answer";
@@ -79,7 +79,6 @@ mod tests {
 
     use super::*;
 
-    /// Returns a configuration before and after `n5` has lost its share of the ring.
     fn before_and_after() -> (Configuration, Configuration) {
         let suite =
             smoke_suite_with("", &["reconfigure: { weights: { n5: 0 }, at: 1s, lasting: 1s }"]);
@@ -108,7 +107,7 @@ mod tests {
         (address, task)
     }
 
-    /// Returns the first thing that is known of `n1`. On a busy machine questions time out.
+    /// Returns the first answer of `n1` other than `UNKNOWN`. It retries, because requests time out on a busy machine.
     async fn known(adoption: &mut AdoptionWatch) -> &'static str {
         for _ in 0..200 {
             match adoption.by_node().await["n1"] {

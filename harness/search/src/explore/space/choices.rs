@@ -1,7 +1,7 @@
 //! The source of randomness for generating a run of `schism explore`. It records each decision under a name.
 //!
-//! A generator asks for each choice by name, and passes only options that are valid after the earlier choices. So a run
-//! can be mutated without knowing what its choices mean: forget a few of them, and generate it again with the rest.
+//! The code that generates a run asks for each choice by name, and offers only options that fit the earlier choices. So
+//! a *parent* run can be mutated without understanding its choices: the new run inherits most, and redraws the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -38,7 +38,6 @@ impl Choices {
         Choices { inherited: recipe, ..Choices::new(rng, None) }
     }
 
-    /// Forgets all choices, inherited or taken.
     pub(super) fn start_over(&mut self) {
         self.inherited.clear();
         self.taken.clear();
@@ -73,7 +72,7 @@ impl Choices {
         self.choose(name, options.into_iter().map(|option| (option.to_string(), option)))
     }
 
-    /// Returns true with a probability of 1/`runs`, unless the answer is inherited.
+    /// Returns the inherited answer if there is one, and otherwise true with a probability of 1/`runs`.
     pub fn one_in(&mut self, name: &str, runs: usize) -> bool {
         self.choose(name, std::iter::repeat_n(("no", false), runs - 1).chain([("yes", true)]))
     }

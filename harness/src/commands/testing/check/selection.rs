@@ -14,7 +14,7 @@ use store_cli::{Failure, bail_usage};
 use super::arguments::{BANK_OPTIONS_ERROR, CheckArguments};
 use crate::options::RecordedRun;
 
-/// The checkers which confirm that a keyspace was really tested. Its other verdicts mean nothing without them.
+/// The checkers which confirm that a keyspace (one workload's keys) was really tested, so that "valid" means something.
 const EVIDENCE_CHECKERS: [&str; 2] = ["activity", "evidence"];
 
 /// The findings to report, and a note for each thing that was left unchecked.
@@ -48,7 +48,8 @@ pub(super) fn check(
     };
     let plan = run.load_plan_for_check()?;
     let mut findings = run.recheck(&plan, history, arguments.run_checkers, &settings.budget)?;
-    // Measurements such as staleness have no verdict, so they may be added even if the plan lacks them.
+    // Measurements such as staleness have no verdict, so they may be added even if the plan lacks them. One that the
+    // plan has is repeated if the user gave quorum sizes, from which the expected staleness is computed.
     properties.dedup();
     for &measurement in properties.iter().filter(|property| property.is_measurement()) {
         let is_measured = |finding: &Finding| checks_property(finding, measurement);
@@ -74,7 +75,7 @@ fn check_named(
     mut properties: Vec<Property>,
     settings: &CheckSettings,
 ) -> Vec<Finding> {
-    // Checkers that search run last, because they may use up the time limit.
+    // These two checkers search for a valid order of operations and may use up the time limit, so they run last.
     properties.sort_by_key(|kind| matches!(kind, Property::Linearizability | Property::Sequential));
     let implied = properties.iter().filter_map(|&named| implied_checker(history, named, settings));
     let named = properties.iter().map(|property| property.applied_to(history).checker(settings));
@@ -86,8 +87,8 @@ fn check_named(
     findings
 }
 
-/// Keeps the findings about `properties`, or all if that is empty. The `EVIDENCE_CHECKERS` of their keyspaces, and
-/// findings about the whole run such as crashes, are always kept.
+/// Keeps the findings about `properties`, or all findings if no property is given. Also keeps the findings of the
+/// `EVIDENCE_CHECKERS` for the same keyspaces, and findings about the whole run, such as crashes.
 pub(super) fn select_properties(
     findings: Vec<Finding>,
     properties: &[Property],
@@ -128,7 +129,6 @@ fn describe_omission(finding: &Finding) -> String {
     format!("{name}, which -p leaves out, and which is {} in this run", finding.verdict())
 }
 
-/// Whether `finding` is the result of the checker of `property`.
 pub(super) fn checks_property(finding: &Finding, property: Property) -> bool {
     property.checker(&CheckSettings::default()).name() == finding.checker
         // For transactions, `causal` means the isolation level of that name.

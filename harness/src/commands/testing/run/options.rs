@@ -1,4 +1,5 @@
-//! The options of `schism run` that apply to a single run and to a batch.
+//! The options of `schism run` that apply both to a single run and to a batch (several suites or seeds).
+//! A *planted bug* is a deliberate bug in the server that a suite switches on, to prove that the checkers find it.
 
 use std::path::PathBuf;
 
@@ -45,7 +46,7 @@ pub(crate) struct RunOptions {
 }
 
 impl RunOptions {
-    /// Loads the suite `source`, applies the options, and checks that it can run.
+    /// Loads the suite `source` (a file or an embedded suite), applies the options, and checks that it can run.
     pub(super) fn load_suite(&self, source: &str) -> Result<Suite, Failure> {
         let mut suite = load_suite_with(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
