@@ -11,26 +11,26 @@ use results::known::KnownOutcome;
 /// The result of a run that has a verdict, for commands that choose their next runs by it.
 #[derive(Clone, Debug)]
 pub struct RunOutcome {
-    /// Verdict of the run.
+    /// The verdict of the run, known failures included.
     pub verdict: Verdict,
     /// The findings of each checker.
     pub findings: Vec<Finding>,
-    /// The distinct kinds of failure, each with the signature that identifies it across runs.
+    /// The distinct kinds of failure. Each has a *signature* (checker, anomaly type, details) to match it across runs.
     pub symptoms: Vec<Symptom>,
     /// Which of the failures that the suite lists as known (expected) occurred.
     pub known_failures: Option<KnownOutcome>,
     /// Number of operations of all clients.
     pub operations: u64,
-    /// Time from the start of the process to its end.
+    /// Time from the start of the run's child process to its exit.
     pub took: Duration,
-    /// The directory of the run.
+    /// The directory with the run's history and reports.
     pub directory: PathBuf,
 }
 
-/// Returns each distinct pair of checker and anomaly type in `findings` as a signature, in order of appearance.
+/// Returns the distinct pairs of checker and anomaly type in `findings`, in order, as signatures without more detail.
 pub fn anomaly_kinds(findings: &[Finding]) -> Vec<Signature> {
-    let symptoms = Symptom::all(findings, None, None).into_iter().map(|symptom| symptom.signature);
-    symptoms.map(|kind| Signature::new(&kind.checker, &kind.anomaly)).unique().collect()
+    let signatures = Symptom::all(findings, None, None).into_iter().map(|it| it.signature);
+    signatures.map(|full| Signature::new(&full.checker, &full.anomaly)).unique().collect()
 }
 
 impl RunOutcome {

@@ -1,8 +1,8 @@
 //! Connects the harness to the bundled store, the Dynamo-style database that ships with schism.
 //!
-//! [`BundledStore`] is the store as a target, and [`clients`] has its driver. The crate also holds the [`faults`] that need
-//! the store's files, the generator of its suites for [`explore`], the [`selftest`] with planted bugs, and the
-//! autoscaler ([`scale`]).
+//! [`BundledStore`] lets the harness start and query the store's nodes, and [`clients`] sends the workloads' operations
+//! to them. [`faults`] has the faults that need the store's files, and [`explore`] generates random suites for it.
+//! [`selftest`] checks that the harness finds bugs planted in the store. [`scale`] adds and removes nodes by load.
 
 pub mod clients;
 mod config;
@@ -21,6 +21,6 @@ mod validate;
 pub use store::Bug;
 pub use target::{BundledStore, bugs};
 
-// Fills the registry, so that tests can parse suites.
+// Linking `harness` registers all targets and faults by name, which tests need in order to parse suites.
 #[cfg(test)]
 use harness as _;

@@ -16,13 +16,13 @@ use crate::node::Node;
 use crate::probe::NodeProbe;
 use crate::tasks::{JoinSet, join_all};
 
-/// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
+/// How long a node may take to say whether it leads. It is short, because each query waits this long for a paused node.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The role that each node reports. Nodes that do not answer are absent.
 pub type ReportedRoles = BTreeMap<String, Leadership>;
 
-/// Queries the roles of all `nodes` concurrently. Unless a majority answers, retries with `timeouts.connect`.
+/// Asks all `nodes` concurrently whether they lead. If no majority answers quickly, retries with a longer timeout.
 pub async fn query_roles(nodes: BTreeMap<String, NodeProbe>) -> ReportedRoles {
     let roles = query_roles_within(nodes.clone(), |_| REPLY_TIMEOUT).await;
     if roles.len() > nodes.len() / 2 {
@@ -83,12 +83,12 @@ impl LeaderQuery {
 const NO_ANSWER: &str = "nodes have not reported yet whether they are the leader; the target's `leader` check may be \
                          slow, or a `client-partition` blocks the query";
 
-/// Polls a node's role forever; the probe records each reply in the journal. Slow queries are repeated less often.
+/// Polls a node's role forever. `probe`, the handle for querying that node, records each reply in the journal.
 async fn watch_role(probe: NodeProbe, node_count: u32) {
     const TICK: Duration = Duration::from_millis(100);
-    /// The pauses are long enough that the queries of all nodes together take at most `1 / COST_FACTOR` of the time.
+    /// Polls are spaced so that the queries of all nodes together take at most `1 / COST_FACTOR` of the elapsed time.
     const COST_FACTOR: u32 = 40;
-    /// After an election or a pause, which change the journal's epoch, a leader is polled at this many further ticks.
+    /// The journal's `epoch` changes when a leader may step down. The leader is then polled at each of this many ticks.
     const QUICK_POLLS: u8 = 6;
     let (mut fastest_query, mut next_poll, mut epoch) =
         (Duration::MAX, Instant::now(), probe.journal.epoch());
@@ -113,7 +113,7 @@ async fn watch_role(probe: NodeProbe, node_count: u32) {
 impl Cluster {
     /// Whether this run polls roles to record leader changes.
     pub fn watches_leaders(&self) -> bool {
-        // A partition of clients would drop these queries too, and count them as proof that it hit the workload.
+        // A fault that blocks clients would drop these queries too, and mistake them for the workload's requests.
         let blocks_clients =
             self.plan.faults.iter().any(|fault| fault.act.has_tag(FaultTag::BlocksClients));
         self.tested_nodes().count() > 1
@@ -126,12 +126,12 @@ impl Cluster {
         self.nodes.keys().filter(|name| self.nodes[*name].probe.journal.leads(name))
     }
 
-    /// Records leader changes until the result is dropped.
+    /// Spawns the tasks that record leader changes. Dropping the returned set stops them.
     pub fn watch_leaders(&self) -> JoinSet<()> {
-        let (mut tasks, nodes) = (JoinSet::default(), self.tested_nodes().count() as u32);
+        let (mut tasks, node_count) = (JoinSet::default(), self.tested_nodes().count() as u32);
         if self.watches_leaders() {
             self.tested_nodes()
-                .for_each(|(_, node)| tasks.spawn(watch_role(node.probe.clone(), nodes)));
+                .for_each(|(_, node)| tasks.spawn(watch_role(node.probe.clone(), node_count)));
         }
         tasks
     }

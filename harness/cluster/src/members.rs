@@ -1,5 +1,5 @@
 //! Tracks membership changes. A *spare* is a stopped node that can join, a *view* is the member list that one node
-//! reports, and an *epoch* is the version of that list. A node whose join is refused exits with an error code.
+//! reports, and an *epoch* is the version of that list. A *group* is a set of nodes that run the same kind of server.
 //!
 //! ```text
 //! Spare -start_joining-> Joining -record_members-> Member -mark_leaving-> Leaving -exit-> Spare
@@ -31,7 +31,7 @@ pub enum MemberState {
     /// The node is a member, or will be one after the first start.
     #[default]
     Member,
-    /// The node was started to join. If its join was refused, it has exited, and this holds the end of its log.
+    /// The node was started to join. If the cluster refuses it, it exits with an error, and this holds its last output.
     Joining(Option<String>),
     /// The node was asked to leave, or is being removed. Its exit is then expected.
     Leaving,
@@ -39,7 +39,7 @@ pub enum MemberState {
     Spare(Option<ExitEvidence>),
 }
 
-/// All nodes by name, spare ones included.
+/// The handles for querying nodes, by node name. Spares are included.
 pub type NodeProbes = BTreeMap<String, NodeProbe>;
 
 /// The views of all nodes at one time.
@@ -57,14 +57,14 @@ pub struct Members<'a> {
 }
 
 impl Members<'_> {
-    /// Returns the nodes in the group of `subject`, spare ones included.
-    pub fn peers_of(&self, subject: &str) -> NodeProbes {
+    /// Returns the nodes in the group of the node `member`, spares included.
+    pub fn peers_of(&self, member: &str) -> NodeProbes {
         let peers =
-            self.cluster.nodes.iter().filter(|(_, node)| node.probe.node.group().contains(subject));
+            self.cluster.nodes.iter().filter(|(_, node)| node.probe.node.group().contains(member));
         peers.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
 
-    /// Returns the configuration that the members have now, or will have after their next start.
+    /// Returns the keyspaces and node weights that the members use now, or will use after their next start.
     pub fn configuration(&self) -> Result<Configuration> {
         let (_, member) =
             self.cluster.probes().pop_first().context("the cluster has no members")?;
@@ -129,14 +129,14 @@ impl Members<'_> {
         self.join_again(name).await
     }
 
-    /// Retries a refused join. The node keeps its data, because the join may have succeeded before a member refused it.
+    /// Retries a refused join. The node keeps its data, because the cluster may have admitted it despite the refusal.
     pub async fn join_again(&mut self, name: &str) -> Result<()> {
         let node = self.cluster.node(name)?;
         node.member_state = MemberState::Joining(None);
         node.start().await
     }
 
-    /// Turns refused nodes outside `view` back into spares. Fails if a node outside it is still joining or leaving.
+    /// Makes spares of the refused nodes that `view` omits. Fails if a node that it omits is still joining or leaving.
     pub fn reset_failed_joins(
         &mut self,
         group: &NodeGroup,

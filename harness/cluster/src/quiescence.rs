@@ -1,8 +1,8 @@
 //! Waits until the replicas are quiescent, by asking the nodes instead of sleeping for a fixed time.
 //!
-//! Quiescent means: every node answers, none reports background work such as hints to deliver, and all replicas of a
+//! Quiescent means: every node answers, none reports background work such as hinted handoff, and all replicas of a
 //! shard have the same digest. This must hold over a period, because one poll misses writes in flight between nodes.
-//! Final reads are conclusive only then. If the cluster never becomes quiescent, the run cannot be `Valid`.
+//! Only then can the reads at the end of a run prove that data was lost, so without it the run cannot be `Valid`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,31 +17,31 @@ pub(crate) type ReplicaReply = Result<ReplicaState, String>;
 
 /// Returns why the cluster is not quiescent, or `None` if it is.
 pub(crate) fn find_divergence(replies: &BTreeMap<String, ReplicaReply>) -> Option<String> {
-    let mut roots = BTreeMap::<&str, BTreeSet<&str>>::new();
+    let mut digests_by_shard = BTreeMap::<&str, BTreeSet<&str>>::new();
     for (node, reply) in replies {
         let digests = match reply {
             Ok(ReplicaState { busy: None, digests, .. }) => digests,
             Ok(ReplicaState { busy: Some(work), .. }) => return Some(format!("{node} {work}")),
             Err(why) => return Some(format!("{node} does not answer: {why}")),
         };
-        for (shard, root) in digests {
-            roots.entry(shard).or_default().insert(root);
+        for (shard, digest) in digests {
+            digests_by_shard.entry(shard).or_default().insert(digest);
         }
     }
-    let differing = roots.iter().find(|(_, roots)| roots.len() > 1);
-    differing.map(|(shard, roots)| match *shard {
-        // External servers name no shard, and report a replication position instead of a Merkle root.
-        "" => format!("replicas show {} different states", roots.len()),
-        shard => format!("replicas of {shard} show {} Merkle roots", roots.len()),
+    let differing = digests_by_shard.iter().find(|(_, digests)| digests.len() > 1);
+    differing.map(|(shard, digests)| match *shard {
+        // The bundled store's digests are Merkle roots. Other servers report one replication position, without a shard.
+        "" => format!("replicas show {} different states", digests.len()),
+        shard => format!("replicas of {shard} show {} Merkle roots", digests.len()),
     })
 }
 
-/// Waits until the cluster has been quiescent for `settle`, for at most `timeout` plus `settle`. Returns how long that
-/// took, or after a timeout why the cluster was not quiescent.
+/// Waits until the cluster has stayed quiescent for `stable_for`, and returns how long that took. If a poll after
+/// `timeout` finds that the cluster is not quiescent, returns the reason.
 pub async fn quiesce(
     nodes: &BTreeMap<String, NodeProbe>,
     timeout: Duration,
-    settle: Duration,
+    stable_for: Duration,
 ) -> Result<Duration, String> {
     let start = Instant::now();
     let mut quiescent_since: Option<Instant> = None;
@@ -49,7 +49,7 @@ pub async fn quiesce(
         let mut replies = BTreeMap::new();
         for (name, probe) in nodes {
             let mut reply = query_replica(probe).await;
-            // A dependency is a database behind the service under test, which may never stop writing to it.
+            // A dependency is a database that the tested service uses. Its writes may never end, so skip its digests.
             if probe.node.group().is_dependency()
                 && let Ok(state) = &mut reply
             {
@@ -58,7 +58,7 @@ pub async fn quiesce(
             replies.insert(name.clone(), reply);
         }
         match find_divergence(&replies) {
-            None if quiescent_since.get_or_insert_with(Instant::now).elapsed() >= settle => {
+            None if quiescent_since.get_or_insert_with(Instant::now).elapsed() >= stable_for => {
                 return Ok(start.elapsed());
             }
             None => {}
@@ -69,7 +69,7 @@ pub async fn quiesce(
     }
 }
 
-/// Fails unless the replicas of each database behind the service under test agree. [`quiesce`] skips that comparison.
+/// Fails unless the replicas agree in each database that the tested service uses. [`quiesce`] skips that comparison.
 pub async fn compare_dependencies(nodes: &BTreeMap<String, NodeProbe>) -> Result<(), String> {
     let mut roles = BTreeMap::<&str, BTreeMap<String, ReplicaReply>>::new();
     for (name, probe) in nodes.iter().filter(|(_, probe)| probe.node.group().is_dependency()) {

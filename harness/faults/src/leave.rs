@@ -3,7 +3,7 @@
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The plan lists candidate nodes (the *act*). The run picks the first that can leave when the fault begins.
+/// The fault's *act* (planned injection) lists candidate nodes. At run time, it picks the first that can leave.
 pub struct Leave;
 
 impl Fault for Leave {

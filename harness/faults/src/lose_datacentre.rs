@@ -1,14 +1,14 @@
 //! The `lose-datacentre` fault: destroys all nodes of a data centre, and rebuilds it with empty disks.
 //!
-//! The surviving members must be a majority to remove the lost ones, so of two data centres only the smaller can be
-//! lost. A data centre that may hold all copies of a write is never chosen, because no store could keep that write.
-//! With `w: LOCAL_QUORUM`, this excludes every data centre in which clients write.
+//! Removing the lost members takes a majority, so if there are two data centres, only the smaller one can be lost. A
+//! data centre that may hold all copies of a write is never chosen, because no store could keep that write. With the
+//! write consistency level `w: LOCAL_QUORUM`, this excludes every data centre in which clients write.
 //!
 //! The nodes are killed at once, and their data is deleted. Like an operator, the harness then has the survivors remove
 //! the lost members one by one, and lets the same nodes rejoin one by one with empty directories.
 //!
 //! ```text
-//! Surveying ──► Removing ──► Joining (n5) ──► Joining (n6) ──► Over
+//! Surveying (query the member lists) ──► Removing ──► Joining (n5) ──► Joining (n6) ──► Over
 //! ```
 //!
 //! Once the nodes are killed, the fault lasts until the data centre is rebuilt, even beyond its planned end.
@@ -35,7 +35,7 @@ use super::prelude::*;
 fault_options! {
     /// Parameters of lost data centres.
     pub struct DatacentreSpec {
-        /// Loses only one of these; default: any that holds no write's only copies.
+        /// Data centres to choose from; default: any that can be lost without data loss.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub datacentres: Vec<String>,
     }
@@ -61,17 +61,16 @@ impl DatacentreSpec {
     }
 }
 
-/// Returns why a data centre cannot be lost: too few members would be left to remove its nodes, or
-/// some writes would be gone.
+/// Returns why `datacentre` cannot be lost, such as that no majority would remain, or that writes could be lost.
 fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     let nodes = &suite.cluster.datacentres[datacentre];
     if let Err(why) = require_majority_without(suite.member_names().iter(), nodes) {
         return Some(format!("without `{datacentre}`, {why}"));
     }
-    let has_all = |group: &NodeGroup| {
+    let can_remove_all = |group: &NodeGroup| {
         group.has_membership_commands && nodes.iter().all(|node| group.contains(node))
     };
-    if !suite.tested_groups().iter().any(has_all) {
+    if !suite.tested_groups().iter().any(can_remove_all) {
         return Some(format!("the nodes of `{datacentre}` must have one role, with `membership`"));
     }
     let is_at_risk = |workload: &&Load| may_hold_all_copies(suite, workload, datacentre);
@@ -94,6 +93,7 @@ fn may_hold_all_copies(suite: &Suite, spec: &Load, datacentre: &str) -> bool {
         // The placement is unknown, so assume that as many replicas as possible are in this data centre.
         let replicas = target.info.declared_replicas.unwrap_or(usize::MAX).min(suite.cluster.nodes);
         let local_replicas = replicas.min(nodes.len());
+        // Each pair is (replicas lost, all replicas): first for this data centre, then for the others together.
         let copies = [(local_replicas, local_replicas), (0, replicas - local_replicas)];
         (w, settings::may_hold_all_copies(w, &copies))
     };
@@ -108,7 +108,7 @@ impl_affected!(LostDatacentre.nodes);
 pub struct LoseDatacentre {
     act: LostDatacentre,
     stage: Stage,
-    /// Why the removal is not complete yet. It becomes evidence if the fault does not finish.
+    /// Why the removal is not complete yet. The history records it if the fault does not finish.
     wait_reason: watch::Sender<String>,
     /// The nodes that have yet to join again.
     lost: VecDeque<String>,
@@ -193,7 +193,6 @@ impl Fault for LoseDatacentre {
 enum Stage {
     /// The members are being asked for their view of the membership, before any node is killed.
     Surveying(JoinHandle<Result<MembershipViews, String>>),
-    /// The other members remove the lost ones.
     Removing(JoinHandle<MembershipView>),
     /// One node joins with an empty directory. The evidence of that join is kept apart from the fault's.
     Joining(Box<MembershipChange>, Evidence),

@@ -23,7 +23,7 @@ pub mod timeline;
 pub mod validate;
 pub mod words;
 
-// `fault_options!` names this crate in attributes, where `$crate` does not work.
+// `fault_options!` writes `plan::` paths in attributes, where `$crate` does not work. This makes them resolve.
 extern crate self as plan;
 
 use std::time::Duration;
@@ -56,7 +56,7 @@ pub struct Plan {
     pub suite: Suite,
     /// The clients of all workloads, ordered by number.
     pub clients: Vec<PlannedClient>,
-    /// Indices of the suite's faults that were not scheduled, because other faults always reserved their nodes.
+    /// Indices into `suite.faults` of those left out of the schedule, because other faults always occupied their nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unplaced: Vec<usize>,
     /// The faults, ordered by start time.
@@ -68,7 +68,7 @@ pub struct Plan {
     /// How many copies of the script run at the same time, each on keys of its own.
     #[serde(default = "one", skip_serializing_if = "is_one")]
     pub copies: u32,
-    /// Why a replay may differ from the recorded run.
+    /// A message for the user that says why running this plan again may differ from the run that saved it.
     #[serde(skip)]
     pub replay_note: Option<&'static str>,
 }
@@ -115,7 +115,6 @@ pub struct PlannedClient {
 }
 
 impl Plan {
-    /// The version of the file format.
     pub(crate) const FORMAT: u64 = 2;
     /// The size limit of a plan file. It is large because a script takes a few lines for each operation.
     pub const BYTES_MAX: usize = 64 << 20;
@@ -126,8 +125,8 @@ impl Plan {
             || self.faults.iter().any(|fault| fault.act.changes_members())
     }
 
-    /// Whether faults wait until the workloads have acknowledged writes that could be lost. They do not with a script,
-    /// whose timing is fixed, or without a warm-up phase, which asks for faults during start-up.
+    /// Whether the first fault waits until some writes are acknowledged, so that data can be lost. It does not wait
+    /// if a script fixes the timing, or if the suite has no warm-up phase and thereby asks for faults during start-up.
     pub fn faults_await_first_writes(&self) -> bool {
         let has_faults = !self.faults.is_empty() || self.suite.cluster.scale.is_some();
         has_faults && self.script.is_empty() && !self.suite.phases.warm_up.is_zero()
@@ -135,7 +134,7 @@ impl Plan {
 
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(mut suite: Suite, seed: u64) -> Plan {
-        // Record `settle` (whether the first start's files are durable), because `crash-points` has another default.
+        // `settle` makes the files written at start-up durable. Its default varies by command, so the plan stores it.
         if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
         }
@@ -208,7 +207,6 @@ impl Plan {
     }
 }
 
-/// Assigns nodes to every client of every workload.
 fn place_clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
     let mut rng = seed.stream("placement");
     let mut clients = Vec::new();

@@ -1,5 +1,5 @@
 //! Converts suites and faults from and to JSON values by way of YAML text. This keeps the binary small: serde generates
-//! a deserializer for each format, these types are large, and they need the YAML one anyway.
+//! much code for each pair of type and format, and these large types already need that code for YAML.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::ser::Error as _;
@@ -9,22 +9,23 @@ use serde_json::Value;
 use crate::references;
 use crate::suite::parser_error;
 
-/// Deserializes `T` from `value`. Enums written as `{name: …}` need `singleton_map` in `T`, or [`parse_entry`].
+/// Deserializes `T` from `value`. If `T` has enums written as maps, like `{kill: …}`, use [`parse_entry`] instead.
 pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
-    // JSON in printable ASCII is YAML already, and is much faster to write.
+    // JSON text in printable ASCII is also valid YAML, and is much faster to generate.
     let json = value.to_string();
     let text = if json.is_ascii() && !json.contains('\x7f') {
         Ok(json)
     } else {
         serde_yaml::to_string(value)
     };
+    // `resolve` replaces references to secret variables with their values.
     let result =
         text.and_then(|text| serde_yaml::from_str(&references::resolve(&text, yaml::BYTES_MAX)));
     // Drop the error's position, which refers to generated text that the user has never seen.
     result.map_err(|error| parser_error::message_and_position(&error).0)
 }
 
-/// For `#[serde(with)]`: writes `value` as its YAML is structured, with secrets replaced by references to variables.
+/// For `#[serde(with)]`: serializes `value` in the shape of its YAML form, with each secret replaced by a reference.
 pub fn serialize<S: Serializer>(value: &impl Serialize, serializer: S) -> Result<S::Ok, S::Error> {
     references::to_yaml(value)
         .and_then(|text| serde_yaml::from_str::<Value>(&text))

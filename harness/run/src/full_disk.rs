@@ -1,6 +1,6 @@
-//! Downgrades failed test commands to Unknown if the disk that holds the run's results filled up at that time. The run
-//! ends as soon as the harness notices the full disk, but commands may already have failed on it. Other violations
-//! stand, because a full disk does not justify a wrong result.
+//! Changes the verdict on a failed *test command* (a user's program that tests the servers) from Invalid to Unknown, if
+//! the disk for the run's results was full at the time. The harness ends the run when it notices a full disk, but a
+//! command may fail before that. Other violations remain, because a full disk does not justify a wrong result.
 
 use checker::notes::{Limits, RunNote as _};
 use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
@@ -9,16 +9,16 @@ use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
 const MARGIN_NANOS: u64 = 2_000_000_000;
 
 pub(super) fn downgrade_full_disk_failures(history: &History, findings: &mut [Finding]) {
-    // The harness records the full disk as a gap (a reason for the verdict Unknown) in a `Limits` note.
+    // A full disk is recorded among the history's fault events, as a *gap*: a reason why the verdict must be Unknown.
     let disk_full = history.nemesis().iter().find_map(|event| {
         let mut gaps = Limits::from_event(event)?.undecided.into_iter();
         Some((event.time, gaps.find(|gap| gap.reason == Reason::ResultsDiskFull)?))
     });
-    let Some((time, gap)) = disk_full else { return };
+    let Some((noticed_at, gap)) = disk_full else { return };
     let is_due_to_disk = |anomaly: &mut Anomaly| {
-        let mut ends = anomaly.witness.iter().map(|operation| operation.ended.unwrap_or(time));
+        let mut end_times = anomaly.witness.iter().map(|it| it.ended.unwrap_or(noticed_at));
         anomaly.kind == AnomalyKind::FailedTestCommand
-            && ends.all(|end| end.saturating_add(MARGIN_NANOS) >= time)
+            && end_times.all(|end| end.saturating_add(MARGIN_NANOS) >= noticed_at)
     };
     for finding in findings {
         if finding.anomalies.extract_if(.., is_due_to_disk).count() > 0 {

@@ -43,36 +43,35 @@ pub const LOG_INTERVAL: Duration = Duration::from_secs(15);
 pub struct Executor {
     /// The number of concurrent tasks. `None` adapts it to the CPU load.
     pub jobs: Option<usize>,
-    /// Without `jobs`, another task starts only if more than this fraction of the CPU time is idle.
+    /// If `jobs` is `None`, another task starts only while more than this fraction of the CPU time is idle.
     pub min_idle_cpu: f64,
     /// How long a stopped run may take to check the history that it has so far, before it is killed.
     pub grace_period: Duration,
     /// Further command-line options of each run.
     pub run_options: Vec<String>,
-    /// Whether to measure the CPU and disk use of each run's servers, which decides whether a run may be retried.
+    /// Whether to measure each run's servers. A run that lacked CPU is retried only if they did not cause the overload.
     pub measures_load: bool,
-    /// Added to each plan. A waiver accepts a reason that would otherwise make the verdict unknown.
+    /// Waivers to add to each plan. Each names a reason for the verdict Unknown that the user has chosen to tolerate.
     waivers: Vec<checker::Waiver>,
     deadline: Option<Instant>,
     /// Why and when the executor was stopped.
     stopped: Arc<OnceLock<(Cancelled, Instant)>>,
     peak_jobs: Arc<AtomicUsize>,
-    /// What the runs so far have checked, and what they left unchecked.
     scope: Arc<Mutex<Scope>>,
 }
 
 impl Executor {
-    /// Starts the time limit, and installs handlers for SIGINT and SIGTERM. `options` are separated by spaces.
+    /// Starts the time limit, and installs handlers for SIGINT and SIGTERM. `run_options` are separated by spaces.
     pub fn new(
         jobs: Option<usize>,
         time_limit: Option<Duration>,
-        options: &str,
+        run_options: &str,
     ) -> Result<Executor> {
         stop::watch_signals()?;
         Ok(Executor {
             jobs,
             min_idle_cpu: capacity::IDLE_MIN,
-            run_options: options.split_whitespace().map(str::to_owned).collect(),
+            run_options: run_options.split_whitespace().map(str::to_owned).collect(),
             deadline: time_limit.and_then(|limit| Instant::now().checked_add(limit)),
             ..Executor::default()
         })
@@ -127,13 +126,13 @@ impl Executor {
         result
     }
 
-    /// Does `work` for each task in a thread. A task is taken from `tasks` only when it starts. The calling thread
-    /// passes each result to `on_result`, and regularly the numbers of ended and running tasks to `show_status`.
+    /// Does `work` for each task in a thread. A task is taken from `tasks` only when it can start. The calling thread
+    /// passes each result to `on_result`, and regularly gives `show_status` the numbers of ended and running tasks.
     ///
     /// # Errors
     ///
-    /// The first error of `work` or `on_result`, or else a [`Cancelled`] that came before the last result. No task starts
-    /// after an error, but running ones still report their results. An error of `on_result` also stops their runs.
+    /// Returns the first error of `work` or `on_result`, or else [`Cancelled`] if the executor stopped early. No task
+    /// starts after an error, but running tasks still report their results. An error of `on_result` also stops them.
     pub fn for_each_with_status<T: Send, R: Send>(
         &self,
         mut tasks: impl Iterator<Item = T>,

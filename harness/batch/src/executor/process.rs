@@ -24,9 +24,9 @@ use super::stop::Cancelled;
 use crate::outcome::RunOutcome;
 use crate::{read_json, write_yaml};
 
-/// The environment variable that marks the process of a job.
+/// The environment variable that tells a process that another `schism` has spawned it for one run.
 const CHILD_VARIABLE: &str = "SCHISM_CHILD";
-/// How long to wait for the descendants of a killed run, which the kernel kills in turn.
+/// How long to wait for the descendants of a killed run to exit. The kernel kills each when its parent has died.
 const DESCENDANTS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whether this process is the child of another `schism`, which reports its result and enforces its time limit.
@@ -36,10 +36,10 @@ pub fn is_child() -> bool {
 
 /// The command line of one run.
 pub struct Job {
-    /// Another build of schism. `None`: the current executable.
+    /// The path of another build of schism to run, or `None` for the current executable.
     pub(crate) program: Option<PathBuf>,
     pub(crate) arguments: Vec<OsString>,
-    /// A directory that no other run uses. The run directory is this one, or below it.
+    /// A directory that no other run uses. The child writes its results into it, or into a subdirectory.
     pub(crate) directory: PathBuf,
 }
 
@@ -49,13 +49,12 @@ pub struct ProcessOutput {
     pub status: Status,
     pub(crate) took: Duration,
     pub(crate) results: Option<(Summary, Vec<Finding>)>,
-    /// The last error that it printed, or else its exit status.
+    /// The last error that the process printed, or else its exit status.
     pub(crate) error: String,
     /// Whether the exit code was 0, 1 or 2, which mean valid, invalid and unknown.
     pub(crate) has_exited_with_verdict: bool,
     /// Whether the run's servers were measured, and used too little CPU and disk to have overloaded the machine.
     pub(crate) had_light_load: bool,
-    /// Whether a run or benchmark has written its verdict.
     has_report: bool,
     stop_cause: Option<Cancelled>,
     directory: PathBuf,
@@ -65,10 +64,10 @@ impl Job {
     /// Writes `plan` into the new run directory `directory`, and returns the job that runs it. Its reports show
     /// `repro_command` as the way to reproduce it, or `schism replay` if that is empty.
     pub(crate) fn from_plan(plan: &Plan, directory: &Path, repro_command: &str) -> Result<Job> {
-        // The prefix keeps a relative path from being taken for an option.
+        // The prefix `./` keeps a relative path that starts with `-` from being parsed as an option.
         let file = Path::new(".").join(directory).join("plan.yaml");
         write_yaml(plan, &file)?;
-        // `--repeat` passes the repro command to the child.
+        // Despite its name, `--repeat` repeats nothing: it gives the child the command to show in its reports.
         let arguments =
             vec!["replay".into(), file.into(), format!("--repeat={repro_command}").into()];
         Ok(Job { program: None, arguments, directory: directory.to_owned() })
@@ -93,7 +92,7 @@ impl Job {
             if let Some((cause, must_kill)) = poll_stop()
                 && (stop.replace(cause).is_none() || must_kill)
             {
-                // The child has not been reaped, so its id is still its own.
+                // The child has not been reaped, so no other process can have reused its pid.
                 let signal = if must_kill { Signal::SIGKILL } else { Signal::SIGTERM };
                 let _ = kill(Pid::from_raw(child.id().cast_signed()), signal);
             }
@@ -132,7 +131,7 @@ impl Job {
         self.directory.join(Run::OUTPUT)
     }
 
-    /// Waits until the harness inside the run's namespaces has ended too, so that the directory can be removed.
+    /// Waits until all descendants of a killed child have exited, so that the run's directory can be removed.
     fn wait_for_descendants(&self) {
         let is_locked = |file: File| matches!(file.try_lock(), Err(TryLockError::WouldBlock));
         let started = Instant::now();

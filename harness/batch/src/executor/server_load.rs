@@ -1,7 +1,7 @@
 //! Measures the CPU and disk use of a run's servers and clients, to tell whether they may have overloaded the machine.
 //!
-//! If they did not, a run that was starved of CPU is the machine's fault, and may be retried. All descendants of the
-//! run's process are counted, except forks of the harness itself. Source: proc(5).
+//! If their load was light and the run still lacked CPU, other programs caused that, and the run may be retried. All
+//! descendants of the run's process count as servers here, except forks of the harness itself. Source: proc(5).
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use sandbox::process::descendants::{cpu_time, descendants};
 use super::capacity::cpu_count;
 
 const WINDOW: Duration = Duration::from_secs(1);
-/// A load is light if in each window it uses at most this many CPUs, and at most this fraction of all CPUs.
+/// A load is light if in each `WINDOW` it uses at most `CPUS_MAX` CPUs, and at most `SHARE_MAX` of all CPUs.
 const CPUS_MAX: f64 = 0.5;
 const SHARE_MAX: f64 = 0.25;
 /// A light load also writes at most this many bytes per second, because more can delay an fsync.
@@ -26,7 +26,7 @@ pub(super) struct ServerLoad {
     is_light: Option<bool>,
 }
 
-/// What a process and the children that it has reaped have used.
+/// The cumulative CPU time and disk writes of a process, including the children that it has reaped.
 #[derive(Clone, Copy, Default)]
 struct Usage {
     cpu_ms: u64,
@@ -49,16 +49,15 @@ impl ServerLoad {
         if self.usage.is_empty() {
             return;
         }
-        let rate = |counter: fn(&Usage) -> u64| {
+        let per_second = |counter: fn(&Usage) -> u64| {
             let added = self.usage.iter().map(|(process, now)| {
                 counter(now).saturating_sub(before.get(process).map_or(0, counter))
             });
             added.sum::<u64>() as f64 / seconds
         };
-
-        let is_light = rate(|usage| usage.cpu_ms) / 1000.0
+        let is_light = per_second(|usage| usage.cpu_ms) / 1000.0
             <= CPUS_MAX.min(cpu_count() as f64 * SHARE_MAX)
-            && rate(|usage| usage.written_bytes) <= WRITES_MAX;
+            && per_second(|usage| usage.written_bytes) <= WRITES_MAX;
         self.is_light = Some(is_light && self.is_light != Some(false));
     }
 
@@ -68,13 +67,13 @@ impl ServerLoad {
 }
 
 fn usage_by_pid(run_pid: i32) -> BTreeMap<i32, Usage> {
-    let arguments = |pid| Process::new(pid).and_then(|process| process.cmdline()).ok();
-    let harness = arguments(run_pid);
+    let cmdline = |pid| Process::new(pid).and_then(|process| process.cmdline()).ok();
+    let harness = cmdline(run_pid);
     let usage = |server: &Stat| {
         let io = Process::new(server.pid).and_then(|process| process.io());
         let written_bytes = io.map_or(0, |io| io.write_bytes);
         Usage { cpu_ms: cpu_time(server).as_millis() as u64, written_bytes }
     };
-    let servers = descendants(run_pid).into_iter().filter(|child| arguments(child.pid) != harness);
+    let servers = descendants(run_pid).into_iter().filter(|child| cmdline(child.pid) != harness);
     servers.map(|server| (server.pid, usage(&server))).collect()
 }

@@ -1,4 +1,4 @@
-//! Tracks the intervals in which a benchmark's load generator was behind its own schedule, such as for lack of CPU.
+//! Tracks *delays*: intervals in which a benchmark's load generator was behind its schedule, as for lack of CPU.
 //!
 //! These delays inflate the latency of every operation that was scheduled or in flight at the time. Subtracting them
 //! gives a lower bound for the server's own latency. A result is trusted only if it holds with and without them.
@@ -14,30 +14,30 @@ use super::generator::TICK;
 
 pub(super) struct GeneratorDelays {
     measured: Range<Instant>,
-    /// When the generator's periodic timer should fire next. A late tick reveals a delay even while it is idle.
+    /// When the generator's periodic timer should fire next. A late tick reveals a delay even if no operation is due.
     next_tick: Instant,
     /// The recent delays, disjoint and in order, each with the total length of all earlier delays.
     recent: VecDeque<(Range<Instant>, Duration)>,
     /// Delays older than this can no longer affect an operation, and are forgotten.
     horizon: Duration,
-    /// The total delay within `measured`, the time after the warm-up.
+    /// The total delay within `measured`, which is the part of the benchmark after its warm-up.
     pub(super) total: Duration,
 }
 
 impl GeneratorDelays {
-    /// Starts tracking `now`, for operations with this `timeout`.
+    /// Starts tracking at the time `now`. `timeout` is the request timeout of the benchmark's operations.
     pub(super) fn new(
         now: Instant,
         measured: Range<Instant>,
         timeout: Duration,
     ) -> GeneratorDelays {
-        // An operation may wait that long for a connection, and then for its reply.
+        // An operation may wait one timeout for a connection, and another for its reply. The third is a margin.
         let horizon = 3 * timeout;
         let (next_tick, total) = (now + TICK, Duration::ZERO);
         GeneratorDelays { measured, next_tick, recent: VecDeque::new(), horizon, total }
     }
 
-    /// Records a delay if an action scheduled for `expected` happens too late, at `now`. Returns whether it did.
+    /// Records a delay if `now` is over `LATENESS_MAX` past the `expected` time of an action. Returns whether it is.
     #[inline]
     pub(super) fn record_if_late(&mut self, expected: Instant, now: Instant) -> bool {
         let is_late = now > expected + LATENESS_MAX;
@@ -57,26 +57,27 @@ impl GeneratorDelays {
     #[inline]
     pub(super) fn since(&mut self, start: Instant, now: Instant) -> Duration {
         self.record_if_late(self.next_tick, now);
-        let Some((last, before_last)) = self.recent.back().filter(|(last, _)| last.end > start)
+        let Some((last, sum_before_last)) = self.recent.back().filter(|(last, _)| last.end > start)
         else {
             return Duration::ZERO;
         };
-        let (first, before_first) =
+        let (first, sum_before_first) =
             &self.recent[self.recent.partition_point(|(delay, _)| delay.end <= start)];
-        (*before_last + (last.end - last.start))
-            .saturating_sub(*before_first + (start - first.start))
+        (*sum_before_last + (last.end - last.start))
+            .saturating_sub(*sum_before_first + (start - first.start))
     }
 
+    /// Appends `delay`, merged with the recent delays that it overlaps, so that no time counts twice.
     fn add(&mut self, mut delay: Range<Instant>) {
-        let mut earlier =
+        let mut sum_before =
             self.recent.back().map_or(Duration::ZERO, |(last, sum)| *sum + (last.end - last.start));
         while let Some((last, sum)) = self.recent.pop_back_if(|(last, _)| last.end >= delay.start) {
             self.total = self.total.saturating_sub(self.measured_part(&last));
             delay = delay.start.min(last.start)..delay.end.max(last.end);
-            earlier = sum;
+            sum_before = sum;
         }
         self.total += self.measured_part(&delay);
-        self.recent.push_back((delay, earlier));
+        self.recent.push_back((delay, sum_before));
     }
 
     fn measured_part(&self, delay: &Range<Instant>) -> Duration {

@@ -7,9 +7,9 @@
 //! | `read` | `KV.GET key` | the siblings |
 //! | `read-replica` | `KV.REPLICA key` | the siblings in one node's copy |
 //!
-//! Deletes do not use `DEL`, which writes no tombstone if it finds no value. It may have found none because it read the
-//! only replica that had received an earlier unanswered delete. Its reply is then correct, but a later read may still
-//! see the value. `KV.DEL` always writes its context to W replicas.
+//! The *context* is the causal version that a read returns; a write that passes it replaces the siblings of that read.
+//! Deletes avoid `DEL`, which writes no tombstone if it finds no value. If `DEL` reads the only replica that an earlier
+//! timed-out delete reached, the others keep the value. `KV.DEL` always writes a tombstone to a write quorum.
 
 use checker::{Function, Value};
 use itertools::Itertools as _;
@@ -51,7 +51,7 @@ impl RespMapping for MvRegisterMapping {
     }
 }
 
-/// Reads the key in `request`, then sends the request with the context of that read.
+/// Reads the key of `request`, which is `[command, key, ..]`, then sends the request with the context of that read.
 async fn update(connection: &mut Connection, request: &[&[u8]]) -> Result<Answer, FailedStep> {
     let key = String::from_utf8_lossy(request[1]);
     let (context, siblings) = read_siblings(connection, &key).await?;

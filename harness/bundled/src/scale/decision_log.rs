@@ -1,4 +1,4 @@
-//! Logs the autoscaler's decisions and actions, as text on the terminal and as JSON lines in a file.
+//! Logs when and why the autoscaler adds or removes nodes, as text on the terminal and as JSON lines in a file.
 //!
 //! ```text
 //! {"time":"2026-01-05T10:00:00Z","decision":"grow","reason":"…","load":{…}}
@@ -20,10 +20,10 @@ pub(super) struct DecisionLog {
     log: File,
     print: fn(&str) -> Result<()>,
     /// The text of the last decision with its numbers removed, to detect repetitions.
-    last_printed: String,
+    last_without_numbers: String,
 }
 
-/// Whether the file at `path` begins like a log of decisions.
+/// Whether the file at `path` may be a log of decisions. This tests only that it starts with `{`.
 pub fn is_decision_log(path: &Path) -> bool {
     let mut first = [0];
     File::open(path).and_then(|mut file| file.read_exact(&mut first)).is_ok() && first == *b"{"
@@ -31,9 +31,9 @@ pub fn is_decision_log(path: &Path) -> bool {
 
 impl DecisionLog {
     pub(super) fn open(path: &Path, print: fn(&str) -> Result<()>) -> Result<DecisionLog> {
-        let log = open_for_append(path);
-        let log = log.with_context(|| format!("failed to open {}", path.display()))?;
-        Ok(DecisionLog { log, print, last_printed: String::new() })
+        let log =
+            open_for_append(path).with_context(|| format!("failed to open {}", path.display()))?;
+        Ok(DecisionLog { log, print, last_without_numbers: String::new() })
     }
 
     /// Logs a decision with its reason. The terminal omits it if it differs from the previous one only in its numbers.
@@ -48,8 +48,9 @@ impl DecisionLog {
             line["load"] = json!(load);
         }
         let text = format!("{action:<6}  {reason}");
-        let last_printed = text.replace(|c: char| c.is_ascii_digit() || c == '.', "");
-        let is_new = std::mem::replace(&mut self.last_printed, last_printed) != self.last_printed;
+        let without_numbers = text.replace(|c: char| c.is_ascii_digit() || c == '.', "");
+        let is_new = without_numbers != self.last_without_numbers;
+        self.last_without_numbers = without_numbers;
         self.write(is_new.then_some(&text), line)
     }
 
@@ -59,13 +60,13 @@ impl DecisionLog {
         self.write(Some(&text), json!({ "node": node, "event": event }))
     }
 
-    fn write(&mut self, text: Option<&String>, mut line: Value) -> Result<()> {
+    fn write(&mut self, terminal_text: Option<&String>, mut line: Value) -> Result<()> {
         let now = Timestamp::now().round(Unit::Second).context("the clock is out of range")?;
         line["time"] = json!(now.to_string());
-        if let Some(text) = text {
+        if let Some(text) = terminal_text {
             (self.print)(&format!("{now}  {text}"))?;
         }
-        // One write for each line, so that a reader never finds half of one.
+        // Append the whole line in one call, so that a concurrent reader never sees half of it.
         let written = self.log.write_all(format!("{line}\n").as_bytes());
         written.context("failed to write the log of decisions")
     }

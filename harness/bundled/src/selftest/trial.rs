@@ -1,5 +1,6 @@
-//! One trial of the selftest. It either runs a planted bug's suite with new seeds until the expected checker finds the
-//! bug or time is up, or it makes one control run: the same suite without the bug, which must be valid.
+//! One trial of `schism selftest`, which checks that the harness finds bugs planted on purpose in the bundled store. A
+//! trial runs a bug's suite with new seeds until the expected checker finds the bug or time is up. A *control* trial
+//! instead runs that suite once without the bug, and expects it to be valid.
 
 use std::fmt;
 use std::time::Duration;
@@ -23,15 +24,15 @@ pub(super) struct SelftestTrial {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum TrialReport {
-    /// The expected checker found the bug.
     Found(DetectionCost),
     /// The checker did not find the bug in this number of runs.
-    Missed { runs: u64 },
-    /// The verdict on the control run.
+    Missed {
+        runs: u64,
+    },
     Control(Verdict),
 }
 
-/// How much it took to find a bug.
+/// The number of runs, the time and the client operations that it took to find a bug.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct DetectionCost {
     pub(super) runs: u64,
@@ -48,7 +49,7 @@ impl TrialReport {
 }
 
 impl SelftestTrial {
-    /// Executes the trial. Runs are kept only if the result is not as expected.
+    /// Executes the trial. The directories of its runs are deleted if the result is as expected.
     pub(super) fn execute(&self, search: &SeedSearch) -> Result<TrialReport> {
         let output_dir = search.runs_dir.join(format!("{}-{}", self.name(), self.seed));
         let suite = if self.is_control {
@@ -72,7 +73,7 @@ impl SelftestTrial {
     }
 }
 
-/// The report of a trial if it ended now, and the totals of its runs.
+/// A trial in progress. `report` is `Missed` until a run decides it; `took` and `operations` are sums over its runs.
 struct TrialProgress {
     trial: SelftestTrial,
     report: TrialReport,

@@ -1,4 +1,4 @@
-//! `GET` requests to nodes, for health checks and metrics. Callers set the timeout.
+//! Sends HTTP `GET` requests to nodes, for health checks and metrics. Nothing here times out, so callers set a timeout.
 
 #[cfg(test)]
 mod tests;
@@ -24,7 +24,7 @@ const PIPE_BYTES: usize = 64 << 10;
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-/// A parsed `http://` or `https://` URL.
+/// A parsed `http://` or `https://` URL: where to connect, and the request to send.
 pub struct Endpoint {
     host: String,
     port: u16,
@@ -75,11 +75,11 @@ impl Endpoint {
 
     async fn get(self, bytes_max: usize) -> Result<Vec<u8>> {
         let (reader, writer) = tokio::io::split(self.connect().await.context("failed to connect")?);
-        // A shell script may close without the blank line after its headers. Health checks read no body, so add it.
+        // A shell script as server may omit the blank line after its headers. If no body is wanted, we can add one.
         let end_of_headers = if bytes_max == 0 { "\r\n\r\n" } else { "" };
         let mut stream = tokio::io::join(reader.chain(end_of_headers.as_bytes()), writer);
-        // hyper rejects a response that arrives before the request is sent, as one from `nc -l` does. This in-memory
-        // pipe hides the response until hyper's first poll, in which it sends the request.
+        // hyper rejects a response that arrives before the request is sent, as one from `nc -l` does. So it talks to
+        // an in-memory pipe. `biased` below polls hyper first, so it sends the request before the relay fills the pipe.
         let (client_end, mut relay_end) = tokio::io::duplex(PIPE_BYTES);
         let relay = async move { tokio::io::copy_bidirectional(&mut relay_end, &mut stream).await };
         let (mut sender, connection) = http1::Builder::new()

@@ -11,11 +11,11 @@ use workloads::test_template::QuietRequests;
 use super::{Instance, ProcessCommand};
 
 impl Instance {
-    /// Points the SDK of the node's next process to a new output file. Does nothing for the bundled store.
+    /// Gives the node's next process a new file for its SDK's output. Does nothing for a node without a container.
     pub(super) fn redirect_assertions(&mut self) -> Result<()> {
         if self.assertions.is_none() && self.has_image() {
             let shared = shared_directory(&self.directory);
-            // Installs the program with which test commands ask for a period without faults.
+            // `program` creates the executable that a test command calls to ask for a period without faults.
             QuietRequests::below(&shared).program()?;
             self.assertions = Some(AssertionLog::watch_container(&shared, &self.directory)?);
         } else if self.assertions.is_none() && self.start_options.container.is_some() {
@@ -23,10 +23,10 @@ impl Instance {
         }
         let Some(log) = &self.assertions else { return Ok(()) };
         let path = log.next_path()?.display().to_string();
-        // In an image, the sandbox sets these variables.
+        // For a node that runs in a container image, the sandbox sets these environment variables itself.
         if !self.has_image() {
             self.start_options.environment.insert(OUTPUT_VARIABLE.to_owned(), path);
-            // Programs without an SDK append to `sdk.jsonl` in this directory, which is the same file.
+            // Programs without an SDK append to `sdk.jsonl` in this directory, which is the file at `path`.
             let directory = self.directory.display().to_string();
             self.start_options.environment.insert("ANTITHESIS_OUTPUT_DIR".to_owned(), directory);
         }
@@ -56,7 +56,7 @@ impl Instance {
         }
     }
 
-    /// Keeps test commands from starting in a paused container, as Docker does.
+    /// Keeps a flag file in place while the container is paused. As in Docker, no test command can start in it then.
     pub(super) fn update_pause_flag(&self, command: &ProcessCommand) -> Result<()> {
         let flag = pause_flag(&self.directory);
         match command {

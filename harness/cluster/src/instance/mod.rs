@@ -33,26 +33,25 @@ use serde_json::{Value, json};
 pub(super) use setup::{FaultControls, NodeSetup};
 use workloads::antithesis::AssertionLog;
 
-/// How long a node may take to shut down before it is killed, except in a `restart`.
+/// How long `ProcessCommand::Terminate` waits for the process to exit before it sends SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A node on this machine. Dropping it kills its process.
 pub struct Instance {
     name: String,
-    /// The node's directory.
     directory: PathBuf,
     /// The program, arguments and environment for the next start.
     start_options: StartOptions,
-    /// The node's network namespace. `None`: it shares that of this process.
+    /// The node's network namespace, or `None` if the node shares the harness's.
     network: Option<OwnedFd>,
-    /// Drops the node's packets in a power loss, so that peers get no FIN or RST. `None`: connections close normally.
+    /// Drops the node's packets in a simulated power loss, so that peers get no FIN or RST. Without it, they do.
     packet_blocker: Option<Arc<Silence>>,
     /// The root file system, if the node runs in a container image.
     rootfs: Option<Rootfs>,
     clock: Option<ClockController>,
-    /// Skews the clock of external servers that ignore the preloaded clock library, such as Go programs.
+    /// Skews time by patching the vDSO, for servers that bypass the preloaded clock library, as Go programs do.
     vdso: Option<VdsoClock>,
-    /// The Antithesis SDK assertions that an external server has reported since its first start.
+    /// The assertions that an external server has reported through the SDK of the Antithesis testing platform.
     assertions: Option<AssertionLog>,
     /// The directory with the control files for disk faults, if the plan has any.
     fault_dir: Option<PathBuf>,
@@ -66,7 +65,7 @@ pub struct Instance {
     /// The client port of an external server.
     port: Option<u16>,
     stop_signal: Signal,
-    /// The graceful shutdown in progress, if the server is not the first process of its container.
+    /// The graceful shutdown in progress, if the server is not its container's first process but runs under a wrapper.
     shutdown: Option<WrappedShutdown>,
     /// The entries of the node's directory before its first start.
     initial_files: Vec<PathBuf>,
@@ -99,7 +98,7 @@ pub(super) struct StopResult {
 }
 
 impl Instance {
-    /// Executes `command`. All commands except `StartOptions` fail if the node was never started.
+    /// Executes `command`. All commands except `Start` fail if the node was never started.
     pub(super) async fn execute(&mut self, command: ProcessCommand) -> Result<Value> {
         self.update_pause_flag(&command)?;
         if let ProcessCommand::Start = command {
@@ -114,6 +113,7 @@ impl Instance {
                 .map(|rootfs| rootfs.contain(&self.start_options))
                 .transpose()?;
             let start = in_image.as_ref().unwrap_or(&self.start_options);
+            // The disk can intercept sync(2) and syncfs(2) only in processes that its own spawner has started.
             let spawner = self.data.mounted().map(|disk| &disk.spawner);
             let spawner = spawner.or(self.rootfs.as_ref().and_then(Rootfs::spawner));
             let process = NodeProcess::spawn_on(spawner, &self.name, start, network, &log).await?;

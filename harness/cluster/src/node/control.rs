@@ -34,10 +34,10 @@ impl Node {
     /// Lowers the node's file descriptor limit, so that it cannot open files or sockets. Returns `None` if it has
     /// exited or is still starting, because failing to start without descriptors would not be a bug.
     pub async fn exhaust_descriptors(&mut self) -> Result<Option<FilesEvidence>> {
-        // An overlapping fault may already have lowered the limit, and then the node cannot answer a new client.
+        // A node that does not answer is still starting, unless an overlapping fault has already lowered its limit.
         if !self.is_started
-            || !self.runner.request::<bool>(MachineRequest::LacksFiles)?
-                && !self.answers_new_client().await
+            || (!self.runner.request::<bool>(MachineRequest::LacksFiles)?
+                && !self.answers_new_client().await)
         {
             return Ok(None);
         }
@@ -53,7 +53,7 @@ impl Node {
         self.probe.check_ready(READY_CHECK_TIMEOUT).await.is_ok()
     }
 
-    /// Returns the exit status if the node exited while `Cluster::allow_exit` allowed it. The caller must restart it.
+    /// Returns the exit status if the node has exited during a fault that permits this. The caller must restart it.
     pub fn take_allowed_exit(&mut self) -> Result<Option<ExitEvidence>> {
         self.update_member_state()?;
         if let Some(exit) = self.poll_exit()?
@@ -73,7 +73,7 @@ impl Node {
     pub(crate) fn set_program(&mut self, plan: &Plan, program: Option<String>) -> Result<()> {
         self.upgraded_program.clone_from(&program);
         let target = &self.probe.target;
-        // Some targets render their whole start command from the program. For others, only the executable is replaced.
+        // Some targets build a new start command for the new binary. For the others, only the executable is replaced.
         if target.info.relaunches_on_upgrade {
             let mut node = (*self.probe.node).clone();
             node.program = program;
@@ -83,11 +83,12 @@ impl Node {
         if !target.supports(Capability::Upgrade) {
             return Ok(());
         }
+        // Only the bundled store needs no sandbox. For it, `None` already means this `schism` binary.
         let original = self.launch.command.first().filter(|_| target.info.needs_sandbox);
         self.runner.request(MachineRequest::SetProgram(program.or(original.cloned())))
     }
 
-    /// Uses `launch` for the next start. Writes only changed files, because the server may have edited the others.
+    /// Uses the command and files of `launch` for the next start. It skips unchanged files, to keep the server's edits.
     fn replace_launch(&mut self, launch: Launch) -> Result<()> {
         let Launch { command, mut environment, mut files, program, .. } = launch.clone();
         environment.retain(|name, value| self.launch.environment.get(name) != Some(&*value));

@@ -5,21 +5,21 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::targets::Description;
 
-/// A built-in target description, with its installation hints.
+/// The description of a ready-made target, with hints on how to install what it needs.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ReadyMadeTarget {
-    /// The name in suites.
+    /// The name by which a suite selects it, as in `target: etcd`.
     pub name: &'static str,
-    /// How to install its program.
+    /// Tells the user how to install the database's server.
     pub install_hint: &'static str,
-    /// The Python package that its client imports, if any.
+    /// The Python package that the target's client imports, if that client is a Python script.
     pub python_package: Option<&'static str>,
     /// The description as YAML.
     pub text: &'static str,
 }
 
 impl ReadyMadeTarget {
-    /// Names the Python package that its client imports.
+    /// Sets `python_package`.
     #[must_use]
     pub const fn with_python_package(self, package: &'static str) -> ReadyMadeTarget {
         ReadyMadeTarget { python_package: Some(package), ..self }

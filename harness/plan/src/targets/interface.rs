@@ -16,15 +16,14 @@ use crate::suite::{Suite, ValidationError};
 
 /// A database under test: how its nodes start, how they report their state, and its clients.
 ///
-/// Two methods are required, and `register_target` has an example. An implementation with an `async fn` needs the
-/// attribute `#[async_trait]`. A method with a `timeout` should return within it, because the node may be paused
-/// or partitioned.
+/// Only `describe` and `launch` are required; `register_target` has an example. An implementation with an `async fn`
+/// needs `#[async_trait]`. A method with a `timeout` should return within it, as the node may be paused or partitioned.
 #[async_trait]
 pub trait Target: Send + Sync {
     /// Returns the metadata for a cluster of these `nodes`, of which there is at least one.
     fn describe(&self, nodes: &[String]) -> TargetInfo;
 
-    /// Returns the command and the files of a node. Every restart uses the same command.
+    /// Returns the command that starts a node, and the files to write for it. Every restart uses the same command.
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch>;
 
     /// Refuses a suite whose cluster cannot work.
@@ -32,7 +31,7 @@ pub trait Target: Send + Sync {
         Ok(())
     }
 
-    /// Sets up `nodes`, which are ready. Called once for each group, and then for the whole cluster.
+    /// Initializes `nodes` once they are ready. It is called for each *group* (nodes with one role), and then for all.
     async fn setup(&self, _: &Suite, _: SetupScope, _nodes: &[NodeContext]) -> Result<()> {
         Ok(())
     }
@@ -53,7 +52,7 @@ pub trait Target: Send + Sync {
         None
     }
 
-    /// Returns the interface for membership changes, if any. A suite's `spares` are started only when they join.
+    /// Returns the interface for membership changes, if any. With it, spare nodes stay stopped until they join.
     fn membership(&self) -> Option<&dyn MembershipApi> {
         None
     }

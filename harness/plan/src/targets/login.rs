@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use workloads::Login;
 
-/// The account of a target's clients. Each client has its own defaults.
+/// The account that clients log in with. Defaults depend on the client.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LoginSpec {
@@ -20,7 +20,7 @@ pub struct LoginSpec {
     database: Option<LoginValue>,
 }
 
-/// A text, a setting of a Compose service, or a variable that `setup` exports.
+/// A literal, a Compose service's setting, or a variable exported by `setup`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(
     untagged,
@@ -38,7 +38,7 @@ impl LoginSpec {
         self.password.is_some()
     }
 
-    /// Resolves the values that refer to a Compose service's settings, or to a variable that `setup` has exported.
+    /// Returns the credentials, after looking up values in the Docker Compose file or in the exports of `setup`.
     pub fn resolve(&self, compose: Option<&Compose>) -> Result<Login, String> {
         let resolve = |key: &str, value: Option<&LoginValue>| match (value, compose) {
             (None, _) => Ok(None),

@@ -10,8 +10,8 @@ use super::NodeContext;
 
 /// The admin commands behind the faults `join`, `leave`, `remove` and `replace`.
 ///
-/// The harness starts a joining node with an empty directory, and restarts it whenever it exits with an error. It sends
-/// a request to one member after another until a [`MembershipView`] shows the change.
+/// The harness starts a joining node with an empty directory, and restarts it whenever it exits with an error. It calls
+/// `request` on one member after another, until the member list that `view` returns shows the change.
 #[async_trait]
 pub trait MembershipApi: Send + Sync {
     /// Returns the members as `node` sees them.
@@ -40,7 +40,7 @@ pub struct MembershipView {
     pub members: BTreeMap<String, Member>,
     /// The name of the current step, if a change is in progress.
     pub phase: Option<String>,
-    /// The node's remaining work for the last change, as a phrase that follows its name: `has yet to copy 3 shards`.
+    /// The node's remaining work for the last change, such as `has yet to copy 3 shards`. Messages prepend its name.
     pub backlog: Option<String>,
     /// The bytes that the node has received from other replicas since its start.
     pub received_bytes: u64,
@@ -79,11 +79,11 @@ pub struct Member {
     pub weight: Option<u32>,
     /// The fraction of all keys of which it is the first replica, if that is known.
     pub share: Option<f64>,
-    /// The name from which its ring tokens derive, if it took them over from a member that it replaced.
+    /// If it replaced a member and took over its positions on the hash ring, the name that is hashed to get them.
     pub token_seed: Option<String>,
 }
 
-/// A change of one member, `node`.
+/// A membership change. Each variant affects the one member that its field `node` names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the variants describe their fields")]
 pub enum Change {

@@ -17,10 +17,10 @@ pub struct Quorums {
     /// Whether the client takes R and W from the fields `r` and `w` of each request.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub per_request: bool,
-    /// The values that R and W can have: numbers, and names such as `QUORUM`. Default: the numbers from 1 to N.
+    /// The values that R and W can have: numbers, and names such as `QUORUM`. Default: 1 to N, the replica count.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub levels: Vec<Level>,
-    /// Whether a request fails unless R or W of the key's own replicas have answered. Only then do overlapping
+    /// Whether only the key's own replicas count towards R and W, and no fallback nodes. Only then do overlapping
     /// quorums guarantee fresh reads.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub strict: bool,
@@ -28,14 +28,14 @@ pub struct Quorums {
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub failure_detection: Option<Duration>,
-    /// The operations per second that a sweep sends for all settings together, unless it has `--rate`. Default: 144.
+    /// Operations per second that `schism sweep` sends, summed over all R and W, without `--rate`. Default: 144.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = 144))]
     pub rate: Option<u32>,
 }
 
 impl Quorums {
-    /// Returns an error message if the consistency `level` is unsupported, or impossible with this many `replicas`.
+    /// Returns why R or W cannot be `level` with this many `replicas`. The caller prepends the setting's name.
     pub fn unsupported_reason(&self, level: Level, replicas: usize) -> Option<String> {
         let is_known = match &self.levels[..] {
             [] => matches!(level, Level::Count(_)),

@@ -1,8 +1,8 @@
-//! *Binds* a planned fault to its actual nodes when it is injected, as a plan cannot know who leads or is a member.
+//! *Binds* a planned fault to actual nodes when it is injected. The plan cannot know the leader or the members by then.
 //!
-//! An *entry* is an item of the suite's `faults` (`fault.spec` is its index), and an *act* is an injection drawn from
-//! it. Faults drawn from one entry for the same time are *siblings*. A *spare* is a node that is not a member now.
-//! `fault.fault` is the fault's number, and `fault.at` its planned start.
+//! An *entry* is an item of the suite's `faults`, and an *act* is one injection drawn from it at random, such as "kill
+//! n2". Faults drawn from one entry for the same time are *siblings*. A *spare* is a node that is not a member now.
+//! In a `PlannedFault`, `spec` is the entry's index, `fault` is the fault's number, and `at` is its planned start.
 
 use std::time::Duration;
 
@@ -33,7 +33,7 @@ pub(super) struct LeaderBinding {
 }
 
 impl FaultScheduler {
-    /// Returns the acts of `fault` with their final nodes (several if nodes have joined), or why the fault must wait.
+    /// Returns the acts of `fault` on actual nodes, or why it must wait. A grown cluster may need several acts.
     pub(super) async fn bind_to_nodes(
         &mut self,
         cluster: &mut Cluster,
@@ -47,21 +47,21 @@ impl FaultScheduler {
                 None => vec![self.with_spares_replaced(cluster, fault.with_leader(&leader))?.act],
             };
         }
-        let bound = acts.first().context("the cluster has fewer members than planned")?;
-        if !bound.changes_members() || bound.has_tag(FaultTag::IsScenario) {
+        let first = acts.first().context("the cluster has fewer members than planned")?;
+        if !first.changes_members() || first.has_tag(FaultTag::IsScenario) {
             return Ok(acts);
         }
         // Forget the leader: if the membership change has to wait, another node may lead by then.
         self.leader_bindings.remove(&(fault.spec, fault.at));
+        // The act's `subjects` are candidates, best first. Try their groups (nodes with one role) in that order.
         let mut groups = cluster.groups.to_vec();
-        let rank = |group: &NodeGroup| bound.subjects.iter().position(|node| group.contains(node));
+        let rank = |group: &NodeGroup| first.subjects.iter().position(|node| group.contains(node));
         groups.retain(|group| group.has_membership_commands && rank(group).is_some());
         groups.sort_by_key(rank);
         let mut refusal = "the role of its nodes has no `membership`".to_owned();
         for group in groups {
-            match bound
-                .narrow_to_eligible(&cluster.members().snapshot(&group, self.reserved_nodes())?)
-            {
+            let membership = cluster.members().snapshot(&group, self.reserved_nodes())?;
+            match first.narrow_to_eligible(&membership) {
                 Ok(act) => {
                     self.changed_groups.insert(group.name);
                     return Ok(vec![act]);
@@ -80,7 +80,7 @@ impl FaultScheduler {
         leader: &str,
     ) -> Result<Option<Vec<Act>>> {
         let Plan { suite, faults, seed, .. } = &*cluster.plan;
-        // A plan that `shrink` has produced has no entries to draw from.
+        // `schism shrink` removes the entries from a plan's suite, so there may be none to draw from.
         let entry = suite.faults.get(fault.spec).filter(|entry| entry.kind() == fault.act.kind());
         let Some(entry) = entry.filter(|entry| !entry.targets_leader_and_others()) else {
             return Ok(None);
@@ -102,10 +102,11 @@ impl FaultScheduler {
             binding.acts =
                 Some(drawn.into_iter().filter(|it| it.after.is_zero()).map(|it| it.act).collect());
         }
+        // Deal the new acts out to the siblings in turn, in the order of their fault numbers.
         let siblings = faults.iter().filter(|it| (it.spec, it.at) == (fault.spec, fault.at));
-        let earlier = siblings.clone().filter(|other| other.fault < fault.fault).count();
+        let position = siblings.clone().filter(|other| other.fault < fault.fault).count();
         let own_acts = |acts: &Vec<Act>| {
-            acts.iter().skip(earlier).step_by(siblings.count().max(1)).cloned().collect()
+            acts.iter().skip(position).step_by(siblings.count().max(1)).cloned().collect()
         };
         Ok(binding.acts.as_ref().map(own_acts))
     }
@@ -139,7 +140,7 @@ impl FaultScheduler {
     async fn find_leader(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Result<String> {
         let key = (fault.spec, fault.at);
         let mut nodes = fault.leader_candidates(&cluster.plan.suite, &[])?;
-        // If several roles have a leader, prefer the role of the node that stands for the leader in the plan.
+        // The plan names a placeholder node as the leader. If several groups have a leader, prefer that node's group.
         nodes.sort_by_key(|node| fault.leader.as_ref() != Some(node));
         let is_first_attempt = !self.leader_bindings.contains_key(&key);
         let LeaderBinding { query, leader, .. } = self.leader_bindings.entry(key).or_default();

@@ -19,14 +19,13 @@ impl Pipeline<'_> {
     /// Checks the history and writes the reports. A run that did not complete is an error, unless it has a violation.
     pub fn check(
         &self,
-        run_outcome: &RunEnd,
+        run_end: &RunEnd,
         progress: Option<Arc<ProgressDisplay>>,
     ) -> Result<Verdict> {
         let _mask_secrets_on_drop = MaskSecretsOnDrop(self.directory.path(), self.observer);
-        let info = self.run_info(run_outcome)?;
+        let info = self.run_info(run_end)?;
         let (plan, directory) = (self.plan.clone(), self.directory.clone());
-        let (command_findings, time_budget) =
-            (run_outcome.command_findings.clone(), self.time_budget);
+        let (command_findings, time_budget) = (run_end.command_findings.clone(), self.time_budget);
         let check = move || {
             match progress {
                 Some(progress) => progress.set_phase("checking"),
@@ -36,8 +35,8 @@ impl Pipeline<'_> {
                 check_history(&directory, &plan, command_findings.as_deref(), time_budget)?;
             anyhow::Ok((write_reports(&directory, &info, &plan, &history, &findings)?, findings))
         };
-        // A batch stops its child runs with a signal, which must not discard a history that is being checked. So a
-        // child does not listen for signals here, and since its handlers stay installed, they have no effect.
+        // A batch of runs stops its child processes with a signal, but a child should still finish checking. So a child
+        // does not wait for signals here. The handlers that it installed earlier remain, so a signal does not kill it.
         let checked = if self.is_child {
             Ok(check())
         } else {
@@ -45,51 +44,50 @@ impl Pipeline<'_> {
         };
         let (summary, findings) = checked.map_err(|error| self.incomplete_run_error(error))??;
         (self.on_checked)(&summary, &findings)?;
-        match &run_outcome.error {
-            // A violation in an interrupted run counts, but a valid prefix says nothing about the whole run.
+        match &run_end.error {
+            // A violation in an incomplete run counts, but a valid prefix says nothing about the whole run.
             Some(signal) if summary.verdict != Verdict::Invalid => {
                 let path = self.directory.path().display();
                 let text = format!(
                     "{signal}: there is no verdict on the whole run; its files are in {path}"
                 );
-                Err(stop_error(run_outcome, text))
+                Err(stop_error(run_end, text))
             }
             _ => Ok(summary.verdict),
         }
     }
 
     /// Describes the run for its reports. Fails if it has no history that should be checked.
-    fn run_info(&self, run_outcome: &RunEnd) -> Result<RunInfo> {
+    fn run_info(&self, run_end: &RunEnd) -> Result<RunInfo> {
         // `origin` is the wall-clock start of the history, if there is a complete history file.
-        let started = match (run_outcome.origin, &run_outcome.error) {
+        let started = match (run_end.origin, &run_end.error) {
             // After a signal, the history recorded so far is checked.
-            (Some(origin), error) if error.is_none() || run_outcome.is_interrupted => origin,
-            // Report a violation even if the harness failed later, or a retry of the run could hide it.
-            (Some(origin), Some(error)) if self.has_violation(run_outcome) => {
+            (Some(origin), error) if error.is_none() || run_end.is_interrupted => origin,
+            // Report a violation even if the harness failed later. Otherwise a retry of the run could hide it.
+            (Some(origin), Some(error)) if self.has_violation(run_end) => {
                 self.observer.message(&format!("note: the run did not complete: {error}"));
                 origin
             }
             (_, error) => {
                 let text = error.as_deref().unwrap_or("it has no history");
-                return Err(self.incomplete_run_error(stop_error(run_outcome, text.to_owned())));
+                return Err(self.incomplete_run_error(stop_error(run_end, text.to_owned())));
             }
         };
         let plan = self.plan;
         Ok(RunInfo {
             suite: plan.suite.suite.clone(),
             seed: plan.seed,
-            network_mode: run_outcome.network_mode.clone(),
+            network_mode: run_end.network_mode.clone(),
             started,
             repeat: self.reproduce_command.to_owned(),
             nodes: plan.suite.node_names(),
-            interrupted: run_outcome.error.is_some(),
+            interrupted: run_end.error.is_some(),
             configuration: plan.settings(),
         })
     }
 
-    /// Whether the history can be read and has a violation.
-    fn has_violation(&self, run_outcome: &RunEnd) -> bool {
-        let command_findings = run_outcome.command_findings.as_deref();
+    fn has_violation(&self, run_end: &RunEnd) -> bool {
+        let command_findings = run_end.command_findings.as_deref();
         check_history(self.directory, self.plan, command_findings, self.time_budget)
             .is_ok_and(|(_, findings)| findings.iter().any(|it| it.verdict() == Verdict::Invalid))
     }
@@ -102,15 +100,15 @@ impl Pipeline<'_> {
 }
 
 /// Returns `text` as an error. Callers tell an interruption from a failure by the type [`Interrupted`].
-fn stop_error(run_outcome: &RunEnd, text: String) -> anyhow::Error {
-    match (run_outcome.is_interrupted, text.starts_with("terminated")) {
+fn stop_error(run_end: &RunEnd, text: String) -> anyhow::Error {
+    match (run_end.is_interrupted, text.starts_with("terminated")) {
         (true, true) => anyhow::Error::new(Interrupted("terminated")).context(text),
         (true, false) => anyhow::Error::new(Interrupted("interrupted")).context(text),
         (false, _) => anyhow::Error::msg(text),
     }
 }
 
-/// Reads and checks the history of a run. Executes the plan's checker commands unless their findings are given.
+/// Reads and checks a run's history. Also runs the suite's external checkers, unless given their `command_findings`.
 fn check_history(
     directory: &RunDirectory,
     plan: &Plan,

@@ -1,4 +1,4 @@
-//! Shows the progress of a run: phase, elapsed time, operations a second, and injected faults.
+//! Shows a status line on stderr during a run: its phase, elapsed time, operations per second, and injected faults.
 
 pub mod signals;
 pub mod status_line;
@@ -13,7 +13,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How often the status is printed if stderr is not a terminal. It is also printed at the start of each phase.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Shows the progress of a run to the user.
+/// The status line of one run.
 pub struct ProgressDisplay {
     start: Instant,
     planned_faults: Option<usize>,
@@ -26,6 +26,7 @@ struct State {
     is_hidden: bool,
     faults: usize,
     recorder: Option<Recorder>,
+    /// When the line was last built, and how many operations had completed by then. The rate is measured from there.
     previous_sample: Option<(Instant, u64)>,
 }
 
@@ -35,12 +36,12 @@ impl ProgressDisplay {
         ProgressDisplay::with_fault_total(Some(planned_faults))
     }
 
-    /// Creates the display. With `None`, the number of faults is not known in advance, and none is shown.
+    /// Like `new`, but accepts `None` if the number of faults is not known in advance. The line then omits the faults.
     pub fn with_fault_total(planned_faults: Option<usize>) -> Arc<ProgressDisplay> {
         Arc::new(ProgressDisplay { start: Instant::now(), planned_faults, state: Mutex::default() })
     }
 
-    /// Updates the line regularly, until the task is aborted.
+    /// Updates the status line regularly, until the tokio task that runs this is aborted.
     pub async fn keep_updating(self: Arc<ProgressDisplay>) {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -48,7 +49,7 @@ impl ProgressDisplay {
         }
     }
 
-    /// Shows the begin of a phase.
+    /// Shows at once that the phase `name` has begun.
     pub fn set_phase(&self, name: &str) {
         name.clone_into(&mut lock(&self.state).phase);
         self.update(Duration::ZERO);
@@ -59,7 +60,7 @@ impl ProgressDisplay {
         lock(&self.state).faults += 1;
     }
 
-    /// Sets the recorder from which operations are counted.
+    /// Sets the recorder of the run's history, which provides the operation counts and is closed if the run is stopped.
     pub fn set_recorder(&self, recorder: Recorder) {
         lock(&self.state).recorder = Some(recorder);
     }
@@ -74,7 +75,7 @@ impl ProgressDisplay {
         matches!(finished, Some(Ok(_) | Err(RecorderError::Finished { .. })))
     }
 
-    /// Prints a note for the user above the progress line.
+    /// Prints a note for the user above the status line.
     pub fn print_note(&self, text: &str) {
         let text = results::printable::for_log(text, false);
         status_line::print_above(&format!("note: {text}"));
@@ -85,7 +86,7 @@ impl ProgressDisplay {
         status_line::print_above(&format!("warning: {}", results::printable::for_log(text, false)));
     }
 
-    /// Hides the line while another program uses the terminal.
+    /// Hides the status line while another program uses the terminal.
     pub fn set_hidden(&self, is_hidden: bool) {
         lock(&self.state).is_hidden = is_hidden;
         status_line::clear();
@@ -100,7 +101,7 @@ impl ProgressDisplay {
 }
 
 impl State {
-    /// Returns the line: `  4.2 s  faults    812 ops/s  3 of 9 faults`.
+    /// Returns the status line, such as `4.2 s  faults  812 ops/s  3410 operations  3 of 9 faults`.
     fn line(&mut self, start: Instant, planned_faults: Option<usize>) -> String {
         let now = Instant::now();
         let counts = self.recorder.as_ref().map_or_default(Recorder::counts);

@@ -1,4 +1,4 @@
-//! Restores the findings of crash states (failing cases of `schism crash-points`) that earlier releases saved.
+//! Restores the findings that earlier releases saved for *crash states*: disk contents on which a restart failed.
 
 use std::path::Path;
 
@@ -6,13 +6,13 @@ use checker::notes::CrashState;
 use checker::{Finding, History, Verdict};
 use crash::SavedCause;
 
-/// Whether `history` records the outcome of the restart. Older histories do not, and so cannot be checked again.
+/// Whether `history` has the `CrashState` event that marks the restart. Without it, it cannot be checked again.
 pub fn can_be_rechecked(history: &History) -> bool {
     history.has_note::<CrashState>()
 }
 
-/// Returns `saved` if it has a violation, or else rebuilds the finding from the failure cause stored in `directory`.
-/// Only failing states are saved, but `schism report` of earlier releases overwrote their findings with valid ones.
+/// Returns `saved` if it has a violation. Otherwise an earlier release's `schism report` has wrongly overwritten it,
+/// as only failing states are saved. The finding is then rebuilt from the cause of failure stored in `directory`.
 pub fn findings(directory: &Path, saved: Vec<Finding>) -> Vec<Finding> {
     if saved.iter().any(|finding| finding.verdict() == Verdict::Invalid) {
         return saved;

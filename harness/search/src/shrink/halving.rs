@@ -1,7 +1,7 @@
 //! The first step in shrinking a long run: repeatedly keeps the half of its faults that still shows the anomaly.
 //!
-//! If each fault causes the anomaly with a small probability, no short plan shows it in most runs, and
-//! delta debugging keeps every fault. So a half is accepted when any of its runs shows the anomaly.
+//! If each fault causes the anomaly only with a small probability, a plan with fewer faults rarely shows it. The later
+//! steps demand that most runs show it, so they would keep every fault. This step accepts a half if any run shows it.
 
 use plan::Plan;
 use plan::schedule::PlannedFault;
@@ -13,7 +13,7 @@ use super::run_script::with_faults;
 const FAULTS_MIN: usize = 20;
 
 impl Shrinker<'_> {
-    /// Returns the plan with the shortest part of the schedule that showed the anomaly. Its workloads are unchanged.
+    /// Returns the plan with the fewest faults that still showed the anomaly, or `None` if no fault could be dropped.
     pub(super) fn halve_faults(&mut self) -> Option<Plan> {
         let has_fixed_times = self.plan.faults.iter().all(|fault| fault.after_operations.is_none());
         if self.plan.faults.len() < FAULTS_MIN || !has_fixed_times || !self.plan.script.is_empty() {
@@ -32,7 +32,7 @@ impl Shrinker<'_> {
         (plan.faults.len() < self.plan.faults.len()).then_some(plan)
     }
 
-    /// Returns the result of `halve_faults` if it has at most half as many faults as `faults`, those of another candidate.
+    /// Returns the plan that `halve_faults` found, if it has at most half as many faults as a rival plan's `faults`.
     pub(super) fn halved_if_better(&self, faults: &[PlannedFault]) -> Option<&Plan> {
         self.halved_plan.as_ref().filter(|plan| plan.faults.len() * 2 <= faults.len())
     }
@@ -41,12 +41,12 @@ impl Shrinker<'_> {
 /// Returns `plan` with only `faults`, shifted to start after the warm-up, and a faults phase that ends with them.
 fn excerpt(plan: &Plan, faults: &[PlannedFault]) -> Plan {
     let mut plan = with_faults(plan.clone(), faults);
-    let first = faults.iter().map(|fault| fault.at).min().unwrap_or_default();
-    let last = faults.iter().map(PlannedFault::end).max().unwrap_or_default();
+    let first_start = faults.iter().map(|fault| fault.at).min().unwrap_or_default();
+    let last_end = faults.iter().map(PlannedFault::end).max().unwrap_or_default();
     for fault in &mut plan.faults {
-        fault.at = plan.suite.phases.warm_up + fault.at.saturating_sub(first);
+        fault.at = plan.suite.phases.warm_up + fault.at.saturating_sub(first_start);
     }
-    plan.suite.phases.faults = last.saturating_sub(first);
+    plan.suite.phases.faults = last_end.saturating_sub(first_start);
     plan
 }
 

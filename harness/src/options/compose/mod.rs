@@ -16,7 +16,6 @@ use self::draft::inline_yaml;
 pub(crate) use self::draft::suite_yaml;
 use crate::output::print_error;
 
-/// Whether `text` is a Compose file.
 pub(crate) fn is_compose_file(text: &str) -> bool {
     // This scans lines instead of parsing YAML, because Compose files may have custom tags such as `!reset`.
     let keys = || text.lines().filter_map(|line| Some(line.split_once(':')?.0.trim_end()));
@@ -26,7 +25,7 @@ pub(crate) fn is_compose_file(text: &str) -> bool {
     !has_key("suite") && (has_key("services") || has_key("include") || is_json_config())
 }
 
-/// Returns the suite for a Compose file in which some service tests the others. Fails for any other Compose file.
+/// Returns the suite for a Compose file in which one service tests the others. Fails if it has no such service.
 pub(crate) fn default_suite(file: &str) -> Result<Suite> {
     let (survey, init) = (survey(file)?, format!("schism init --compose {}", shell_word(file)));
     if let Some(refusal) = survey.refusals.first() {
@@ -45,7 +44,7 @@ pub(crate) fn default_suite(file: &str) -> Result<Suite> {
     Ok(Suite::parse(file, &suite_yaml(&survey, &Subject::OwnTests, "")?)?)
 }
 
-/// Surveys `file` without the override file beside it, as `docker compose --file` does.
+/// Parses `file` alone, as `docker compose --file` does. Warns if a file such as `compose.override.yaml` is beside it.
 pub(crate) fn survey(file: &str) -> Result<Survey> {
     if let Some(other) = neighbouring_override(file) {
         print_error(&format!(
@@ -65,7 +64,7 @@ pub(crate) fn survey_with_overrides(file: &str, overrides: Vec<String>) -> Resul
     Ok(survey)
 }
 
-/// Returns the start of a suite: its name, and its target without a client.
+/// Returns the first lines of the suite's YAML: its name and `cluster.target`. The caller appends the client, if any.
 pub(crate) fn cluster_yaml(survey: &Survey) -> Result<String> {
     let options = &survey.options;
     let mut text = format!(

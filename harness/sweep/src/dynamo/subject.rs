@@ -11,7 +11,7 @@ use workloads::Level;
 pub struct SweepSubject {
     /// The name of the suite's file, or of the target.
     pub(super) name: String,
-    text: String,
+    suite_yaml: String,
     /// Whether the user wrote the suite, which then decides the size of the cluster.
     pub(super) is_user_suite: bool,
 }
@@ -19,7 +19,7 @@ pub struct SweepSubject {
 /// Where R and W are set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum QuorumControl {
-    /// In the keyspaces of the bundled store.
+    /// In the settings of each keyspace, if the target has keyspaces (`Capability::Placement`).
     Keyspace,
     /// In each request.
     Request,
@@ -28,7 +28,7 @@ pub(super) enum QuorumControl {
 }
 
 impl SweepSubject {
-    /// Returns the built-in target `name` in a minimal suite, whose timeouts allow for servers that start slowly.
+    /// Wraps the built-in target `name` in a minimal suite, whose timeouts allow for servers that start slowly.
     pub fn from_target(name: &str) -> SweepSubject {
         let text = serde_json::json!({
             "suite": "dynamo",
@@ -37,20 +37,20 @@ impl SweepSubject {
             "phases": { "warm-up": "1s", "faults": "0s", "recovery": "0s", "quiesce": "30s" },
             "timeouts": { "startup": "5m", "setup": "3m", "connect": "10s", "recovery": "3m" },
         });
-        SweepSubject { name: name.to_owned(), text: text.to_string(), is_user_suite: false }
+        SweepSubject { name: name.to_owned(), suite_yaml: text.to_string(), is_user_suite: false }
     }
 
-    /// Returns the cluster of the user's suite `text`. `file` is the name shown in errors.
+    /// Wraps the user's suite, whose YAML source is `text`. `file` is the name shown in errors.
     pub fn from_suite(file: &str, text: &str) -> SweepSubject {
-        SweepSubject { name: file.to_owned(), text: text.to_owned(), is_user_suite: true }
+        SweepSubject { name: file.to_owned(), suite_yaml: text.to_owned(), is_user_suite: true }
     }
 
     pub(super) fn variables(&self) -> Result<VariableValues> {
-        Ok(variables::defaults(&self.name, &self.text)?)
+        Ok(variables::defaults(&self.name, &self.suite_yaml)?)
     }
 
     pub(super) fn parse(&self, values: &VariableValues) -> Result<Suite> {
-        Ok(Suite::parse_with_optional_workloads(&self.name, &self.text, values)?)
+        Ok(Suite::parse_with_optional_workloads(&self.name, &self.suite_yaml, values)?)
     }
 
     /// Returns where R and W are set in `suite`, and which quorum settings its target supports.
@@ -71,7 +71,7 @@ impl SweepSubject {
             );
         };
         // If the default of `r` is a name such as `QUORUM`, the server accepts named consistency levels.
-        let is_named = |it: &String| it.parse().is_ok_and(|it| !matches!(it, Level::Count(_)));
+        let is_named = |r: &String| r.parse().is_ok_and(|level| !matches!(level, Level::Count(_)));
         if quorum_control == QuorumControl::Variables
             && quorums.levels.is_empty()
             && is_named(&variables["r"])

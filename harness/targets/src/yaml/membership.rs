@@ -1,5 +1,5 @@
-//! Changes cluster membership by running the commands `list`, `add`, `remove` and `leave` of a YAML target. They run
-//! for an existing member, `via`, and the template variable `subject` describes the node that joins or leaves.
+//! Changes cluster membership by running the commands `list`, `add`, `remove` and `leave` of a target defined in YAML.
+//! Each is a template that runs on an existing member, `via`. Its variable `subject` is the node that joins or leaves.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -34,6 +34,7 @@ impl YamlTarget {
         }
         let templates = self.templates(self.example_variables(node));
         templates.render_command("membership", list)?;
+        // Render the other commands with a made-up subject, to find errors in their templates before the run.
         let templates = with_subject(templates, "n2", 2, [10, 0, 0, 2].into());
         templates.render_command("membership", &[&add[..], remove, leave].concat()).map(drop)
     }
@@ -42,7 +43,7 @@ impl YamlTarget {
         let command =
             self.templates(node.into()).render_command("membership", &self.commands(node)?.list)?;
         let output = node.shell.run(&command, node.timeouts.command()).await?;
-        // Names may contain hyphens, but servers also add prefixes, as in `etcd-n1`. So only unknown tokens are split.
+        // A server may print the node `n1` as `etcd-n1`, so split a token at `_` and `-` unless it is a node's name.
         let tokens = output.split(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c));
         let is_node = |word: &str| node.nodes.iter().any(|peer| peer.name == word);
         let mut words: Vec<_> = tokens.clone().collect();
@@ -64,10 +65,9 @@ impl YamlTarget {
         Ok(view)
     }
 
-    /// Returns the command for the next step of `change`, or none if it is done. Fails if `via` cannot list members.
+    /// Returns the next command for `change`, or an empty one if it has begun. Fails if `via` cannot list members.
     async fn next_command(&self, via: &NodeContext, change: &Change) -> Result<Vec<String>> {
         let MembershipCommands { add, remove, leave, .. } = self.commands(via)?;
-
         let view = self.list_members(via).await?;
         let (command, subject) = match change {
             _ if change.has_begun_in(&view) => return Ok(Vec::new()),
@@ -81,6 +81,7 @@ impl YamlTarget {
         let index = index.expect("plans name only nodes of the cluster");
         let variables =
             TemplateVariables { node: subject.clone(), number: index + 1, ..via.into() };
+        // If the suite has several separate clusters, nodes are numbered within their own cluster.
         let number = variables.scoped_to_own_cluster(&via.groups).number;
         let ip = via.nodes[index].address.ip();
         let templates = with_subject(self.templates(via.into()), subject, number, ip);

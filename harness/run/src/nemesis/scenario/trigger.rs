@@ -1,4 +1,4 @@
-//! Detects the events (`Trigger`s) that a scenario's `await` steps wait for, by non-blocking polls.
+//! Detects the events (`Trigger`s) that the `await` steps of a *scenario*, a scripted sequence of faults, wait for.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ use super::round::ImpossibleStep;
 use crate::history::recorder::Observer;
 use crate::lock;
 
-/// Listens for one event on some nodes.
+/// Listens for one event on some nodes. The scenario polls it with `has_fired`, which never blocks.
 pub(super) enum TriggerListener {
     Convergence(ConvergenceQuery),
     Exit(Vec<String>),
@@ -92,8 +92,8 @@ impl TriggerListener {
                 let is_past_deadline = deadline.is_some_and(|time| Instant::now() >= time);
                 if is_past_deadline && remaining > 0 {
                     let cause = "the request rate was too low, or the server too slow";
-                    let gap = format!("a scenario's full wait for {count} operations: {cause}");
-                    cx.scheduler.recorder.record_unchecked(&gap)?;
+                    let text = format!("a scenario's full wait for {count} operations: {cause}");
+                    cx.scheduler.recorder.record_unchecked(&text)?;
                 }
                 is_past_deadline || remaining == 0
             }
@@ -113,11 +113,12 @@ fn count_file_operations(
     nodes.iter().map(|node| cluster.disk(node)?.count_operations(pattern)).sum()
 }
 
-/// Counts down the client operations with one of `names`, on one of `nodes`, that begin during the wait and succeed.
+/// Counts down the client operations that begin during the wait and succeed, if they match `names` and `nodes`.
 pub(super) struct Countdown {
+    /// The names of the operations to count. An empty list matches all, and `update` matches all but reads.
     names: Vec<String>,
     nodes: Vec<String>,
-    /// The processes with a matching operation in flight.
+    /// The numbers of the clients that have a matching operation in flight.
     pending: BTreeSet<u32>,
     remaining: u64,
 }

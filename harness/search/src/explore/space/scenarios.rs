@@ -1,6 +1,6 @@
-//! Uses a built-in scenario as the only fault of a run of `schism explore`, and plans the exploration's first runs. A
-//! scenario is a scripted sequence of faults and waits, repeated in rounds. A suite implies a scenario if tolerating
-//! the suite's faults means tolerating the scenario's. A recipe lists choices that are fixed in advance for a run.
+//! Uses a built-in scenario as the only fault of a run of `schism explore`, and plans the exploration's first runs.
+//! A *scenario* is a scripted sequence of faults and waits, repeated in rounds. A suite *implies* a scenario if it has
+//! all the faults that the scenario uses. Each run is built by named random *choices*; a *recipe* presets some.
 
 use std::time::Duration;
 
@@ -15,23 +15,23 @@ use serde_json::json;
 use super::faults::{self, FaultCandidate};
 use super::{Choices, Recipe, SearchSpace, clients, implied, parse_entry};
 
-/// The name of the choice of n, where a node crashes before its n-th rare file operation (such as a rename).
+/// Names the choice of a number n. A node then crashes before its n-th rare file operation, such as a rename.
 const RARE_OPERATION: &str = "rare file operation";
 const RARE_OPERATIONS_MAX: u64 = 12;
-/// The initial runs crash before each of the first six rare operations. Replacing a file takes up to five, and the
-/// frequent operations before them may together count as one more.
+/// The first runs try each n up to this. Replacing a file takes up to five rare operations, and the frequent
+/// operations that precede them may together count as one more.
 const INITIAL_DEPTH: u64 = 6;
-/// The key distributions of the first runs on a leaderless target. They avoid a single hot key, where a later write
-/// hides the loss of an earlier one; most bugs of such targets need no exact order of events.
+/// The key distributions of the first runs on a leaderless target, one per run. None has a single hot key: there a
+/// later write hides the loss of an earlier one, and most bugs of such targets do not need the contention.
 const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
-/// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
+/// Returns the scenarios that `suite` can run on `nodes`. An empty `nodes` means all nodes.
 pub fn applicable(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     built_in(suite, nodes).into_iter().filter(|fault| faults::can_add(suite, &fault.spec)).collect()
 }
 
 fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
-    // Servers that are not lightweight need seconds for an election or a restart.
+    // A lightweight server restarts and detects failures within a second. Others need longer for each round.
     let lasting = if suite.cluster.target().info.is_lightweight { "6s" } else { "25s" };
     let candidates = BUILT_IN_SCENARIOS.keys().map(|name| {
         let options =
@@ -42,7 +42,7 @@ fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     candidates.collect()
 }
 
-/// Adds one of `candidates`, and ends the faults phase with it. *Requires* at least one.
+/// Adds one of `candidates` to `suite`, and makes the faults phase end when it ends. *Requires* at least one candidate.
 pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], choices: &mut Choices) {
     let scenario =
         choices.choose("scenario", candidates.iter().map(|fault| (&fault.label, &fault.spec)));
@@ -50,7 +50,7 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], choices: &mut Choic
     *suite = faults::with_fault(suite, scenario.clone());
 }
 
-/// Returns the scenarios that `original` implies, and that can run on its variation `suite`.
+/// Returns the scenarios that the user's suite `original` implies, and that can run on `suite`, which derives from it.
 pub(super) fn implied_by(
     space: &SearchSpace,
     original: &Suite,
@@ -117,7 +117,7 @@ pub(super) fn add_adapted(
     *suite = faults::with_fault(suite, parse_entry(json!({ "scenario": options })));
 }
 
-/// Estimates the time for a few failovers from the suite's longest repeated fault, which suggests how slow they are.
+/// Estimates the time for four failovers. It assumes that the suite's longest repeated fault is long enough for one.
 fn time_for_failovers(original: &Suite) -> Duration {
     let repeated =
         original.faults.iter().map(FaultSpec::timing).filter(|timing| timing.every.is_some());
@@ -141,7 +141,7 @@ fn pin_clients(suite: &mut Suite) {
 }
 
 /// The first runs of an exploration: at least one for each scenario that a suite implies and its target supports.
-/// Without a leader, random faults precede them.
+/// On a leaderless target, some runs with random faults come before these.
 #[derive(Default)]
 pub(crate) struct InitialRuns {
     pub(crate) recipes: Vec<Recipe>,

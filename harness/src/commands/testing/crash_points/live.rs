@@ -1,5 +1,5 @@
-//! `schism crash-points` for clusters that cannot be tested from a recording. A first run counts the file operations
-//! (*crash points*). Then each *trial* is a full run that crashes a node at one of them. This prints the results.
+//! Runs `schism crash-points` on a live cluster, and prints the results. A first run counts the nodes' file operations.
+//! Each of them is a *crash point*, and each *trial* is a full run that crashes a node at one such point.
 
 use std::time::Instant;
 
@@ -24,30 +24,31 @@ pub(super) fn enumerate(
     enumeration: &Enumeration,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let (start, mut tally) = (Instant::now(), LiveCrashResults::default());
+    let (start, mut totals) = (Instant::now(), LiveCrashResults::default());
     let mut result = Ok(());
     for seed in arguments.execution.seeds().iter() {
         print_error(&format!("seed {seed}: counting the file operations of {}", suite.suite));
-        result = enumeration.execute(&Plan::resolve(suite.clone(), seed), &mut tally);
-        if result.is_err() || tally.verdict() == Verdict::Invalid {
+        result = enumeration.execute(&Plan::resolve(suite.clone(), seed), &mut totals);
+        if result.is_err() || totals.verdict() == Verdict::Invalid {
             break;
         }
     }
     let verdict =
-        if result.is_ok() { tally.verdict() } else { tally.verdict().max(Verdict::Unknown) };
-    if let Some(worst) = tally.worst() {
+        if result.is_ok() { totals.verdict() } else { totals.verdict().max(Verdict::Unknown) };
+    if let Some(worst) = totals.worst() {
         let mut scope = enumeration.executor.scope();
-        // The executor also lists what retried attempts left unchecked, so the tally's list replaces that.
-        scope.not_checked = tally.not_checked().into_iter().cloned().collect();
+        // `scope` lists what was and was not checked. Replace its second list, which includes retried attempts.
+        scope.not_checked = totals.not_checked().into_iter().cloned().collect();
         let method = suite.faults[0].options::<CrashPoint>().and_then(|spec| spec.by);
         if method == Some(CrashKind::Kill) {
             let note = "missing fsyncs, because a kill loses no write; use --by power-loss";
             scope.not_checked.push(note.to_owned());
         }
-        add_cases(&tally, &suite.suite, scope.clone(), reporter);
-        print_text(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
-        let known = tally.known();
-        // The search stops at the first violation that is not a known failure, so only a valid one is complete.
+        add_cases(&totals, &suite.suite, scope.clone(), reporter);
+        print_text(format!("\n{}\n{}", totals.table(), scope.text(style())).trim_end())?;
+        // Known failures are those that the suite lists as expected.
+        let known = totals.known();
+        // Unless the verdict is valid, the search may have stopped early. The last argument tells `--snapshot` so.
         reporter.keep_for_snapshot(
             &worst.outcome.findings,
             known.as_ref(),
@@ -58,8 +59,8 @@ pub(super) fn enumerate(
         }
         let has_known = known.is_some_and(|known| known.occurred().next().is_some());
         let verdict = if has_known { Verdict::Invalid } else { verdict };
-        let (tried, seen) = (tally.trials.len(), tally.operation_counts.values().sum::<u64>());
-        let states: usize = tally.trials.iter().map(|trial| trial.states).sum();
+        let (tried, seen) = (totals.trials.len(), totals.operation_counts.values().sum::<u64>());
+        let states: usize = totals.trials.iter().map(|trial| trial.states).sum();
         print_text(&format!(
             "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
             start.elapsed()
@@ -77,9 +78,9 @@ pub(super) fn enumerate(
     }
 }
 
-/// Adds a test case for each trial that was not valid, and one with the summary table.
-fn add_cases(tally: &LiveCrashResults, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
-    for CrashTrial { fault, outcome, .. } in &tally.trials {
+/// Adds entries (*cases*) to the reports: one for each trial that was not valid, and one with the summary table.
+fn add_cases(totals: &LiveCrashResults, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
+    for CrashTrial { fault, outcome, .. } in &totals.trials {
         if outcome.verdict_ignoring_known() != Verdict::Valid {
             let mut case =
                 reporter.new_case(suite, &fault.description, outcome.verdict_ignoring_known());
@@ -88,10 +89,10 @@ fn add_cases(tally: &LiveCrashResults, suite: &str, mut scope: Scope, reporter: 
             reporter.add(Run { directory, repeat: replay_command(outcome), ..case });
         }
     }
-    let (tried, seen) = (tally.trials.len(), tally.operation_counts.values().sum::<u64>());
+    let (tried, seen) = (totals.trials.len(), totals.operation_counts.values().sum::<u64>());
     scope.checked.push(format!("{tried} of {seen} crash points"));
-    let mut case = reporter.new_summary_case(suite, &tally.table(), scope);
-    case.set_known(tally.known().as_ref());
+    let mut case = reporter.new_summary_case(suite, &totals.table(), scope);
+    case.set_known(totals.known().as_ref());
     reporter.add(case);
 }
 

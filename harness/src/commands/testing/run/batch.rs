@@ -33,7 +33,7 @@ pub(super) struct BatchArguments {
     /// Stop at the first run that is invalid, or in which the harness fails
     #[arg(long)]
     fail_fast: bool,
-    /// Repeat a run up to this often while it is unknown because of the test or the machine; it is listed as flaky
+    /// Retry a run up to this many times if the test or the machine made its verdict unknown; it is listed as flaky
     #[arg(long, value_name = "COUNT")]
     retries: Option<u8>,
     /// Which run directories to keep [default: failed]
@@ -41,32 +41,33 @@ pub(super) struct BatchArguments {
     keep: Option<KeepPolicy>,
 }
 
-/// Runs the batch. The caller derives the exit code from the runs that this adds to `reporter`.
+/// Runs the batch, and adds each run to `reporter`, from which the caller derives the exit code. `snapshots` holds the
+/// saved findings of earlier runs, by suite and seed, with which the new runs are compared.
 pub(super) fn run(
-    arguments: &RunOptions,
-    options: &BatchArguments,
+    options: &RunOptions,
+    batch_args: &BatchArguments,
     snapshots: Option<SnapshotDirectory<'_>>,
     output: ResultFormat,
     reporter: &mut Reporter,
 ) -> Result<(), Failure> {
-    if snapshots.is_some() && options.execution.seeds.is_none() && arguments.seed.is_none() {
+    if snapshots.is_some() && batch_args.execution.seeds.is_none() && options.seed.is_none() {
         bail_usage!("a directory of snapshots needs --seeds or --seed");
     }
-    let suites = load_suites(arguments)?;
-    let selection = selection(arguments, options, &suites)?;
-    let directory = directory(&mut reporter.recorder, &arguments.runs).map_err(Failure::usage)?;
+    let suites = load_suites(options)?;
+    let selection = selection(options, batch_args, &suites)?;
+    let directory = results_dir(&mut reporter.recorder, &options.runs).map_err(Failure::usage)?;
     suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
     let mut executor =
-        options.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
-    executor.run_options.extend(arguments.record.then(|| "--record".to_owned()));
+        batch_args.execution.graceful_executor(options.network_mode, options.checkers)?;
+    executor.run_options.extend(options.record.then(|| "--record".to_owned()));
     let all_suites = suites.values().map(|entry| &entry.suite);
     for suite in all_suites.filter(|suite| !suite.cluster.hosts.is_empty()) {
         setup::announce(suite, suite.may_cut_links(), &Terminal);
         // Runs on remote hosts cannot overlap, because each host runs only one node at a time.
         executor.jobs = Some(1);
     }
-    let (fail_fast, keep) = (options.fail_fast, options.keep.unwrap_or_default());
-    let retries = options.retries.unwrap_or(0);
+    let (fail_fast, keep) = (batch_args.fail_fast, batch_args.keep.unwrap_or_default());
+    let retries = batch_args.retries.unwrap_or(0);
     executor.measures_load = retries > 0;
     let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
     let completed = Cell::new(0);
@@ -77,8 +78,8 @@ pub(super) fn run(
     });
     result.map_err(Failure::harness)?;
     let Selection { suites, seeds, shard, .. } = &batch.selection;
-    // Only the first shard reports the snapshots that no seed uses.
-    let reports_unused = options.execution.seeds.is_some() && shard.has_run(0);
+    // A batch may be split into shards. Only the first reports the snapshots that no seed uses, to avoid duplicates.
+    let reports_unused = batch_args.execution.seeds.is_some() && shard.has_run(0);
     let Some(snapshots) = snapshots.filter(|_| reports_unused) else { return Ok(()) };
     for suite in suites {
         let cases = snapshots.unused_snapshot_cases(suite, seeds.iter())?;
@@ -88,7 +89,7 @@ pub(super) fn run(
 }
 
 /// Returns the `--results` directory, or else creates and locks a new one below `runs`.
-fn directory(recorder: &mut BatchRecorder, runs: &Path) -> anyhow::Result<PathBuf> {
+fn results_dir(recorder: &mut BatchRecorder, runs: &Path) -> anyhow::Result<PathBuf> {
     if let Some(requested) = recorder.results_dir() {
         return Ok(requested.to_owned());
     }
@@ -98,7 +99,6 @@ fn directory(recorder: &mut BatchRecorder, runs: &Path) -> anyhow::Result<PathBu
     Ok(directory)
 }
 
-/// Prints what the batch will do, and then a line for each run that ends.
 fn print_progress(batch: &Batch, event: &BatchEvent<'_>, completed: &Cell<usize>) {
     let Selection { suites, seeds, shard, .. } = &batch.selection;
     match *event {
@@ -127,36 +127,36 @@ fn print_progress(batch: &Batch, event: &BatchEvent<'_>, completed: &Cell<usize>
 }
 
 fn selection(
-    arguments: &RunOptions,
-    options: &BatchArguments,
+    options: &RunOptions,
+    batch_args: &BatchArguments,
     suites: &BTreeMap<String, BatchSuite>,
 ) -> Result<Selection, Failure> {
-    let (seeds, shard) = (options.execution.seeds, options.shard);
-    if arguments.plan_only {
+    let (seeds, shard) = (batch_args.execution.seeds, batch_args.shard);
+    if options.plan_only {
         bail_usage!("--plan-only takes one suite, and no option of a batch");
     }
-    if shard.is_some() && seeds.is_none() && arguments.seed.is_none() {
+    if shard.is_some() && seeds.is_none() && options.seed.is_none() {
         bail_usage!(
             "--shard needs --seeds or --seed, because each shard would generate a different seed"
         );
     }
-    let seeds = seeds.map_or_else(|| seed_or_random(arguments.seed).map(Seeds::single), Ok)?;
+    let seeds = seeds.map_or_else(|| seed_or_random(options.seed).map(Seeds::single), Ok)?;
     let selection = Selection {
         suites: suites.keys().cloned().collect(),
         seeds,
         shard: shard.unwrap_or(Shard::UNSHARDED),
-        variables: arguments.variables.values(),
+        variables: options.variables.values(),
     };
     selection.validate().map_err(Failure::usage)?;
     Ok(selection)
 }
 
-/// Loads all suites. Prints every error but the last, which it returns.
-fn load_suites(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failure> {
+/// Loads all suites. If several fail, prints all errors but the last, which it returns for the caller to print.
+fn load_suites(options: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failure> {
     let (mut suites, mut sources) = (BTreeMap::<String, BatchSuite>::new(), BTreeMap::new());
     let mut failures = Vec::new();
-    for source in &arguments.suites {
-        match load_suite(source, arguments) {
+    for source in &options.suites {
+        match load_suite(source, options) {
             Err(failure) => failures.push(failure),
             Ok(batch_suite) => {
                 let name = batch_suite.suite.suite.clone();
@@ -179,13 +179,12 @@ fn load_suites(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, F
     last.map_or(Ok(suites), Err)
 }
 
-fn load_suite(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
-    let suite = arguments.load_suite(source)?;
-    let quoted = results::shell_word(source) + &arguments.variables.flags();
-    let control = if arguments.is_control { " --control" } else { "" };
-    let (network_mode, checkers) =
-        (arguments.network_mode.as_argument(), arguments.checkers.flags());
-    let record = if arguments.record { " --record" } else { "" };
+fn load_suite(source: &str, options: &RunOptions) -> Result<BatchSuite, Failure> {
+    let suite = options.load_suite(source)?;
+    let quoted = results::shell_word(source) + &options.variables.flags();
+    let control = if options.is_control { " --control" } else { "" };
+    let (network_mode, checkers) = (options.network_mode.as_argument(), options.checkers.flags());
+    let record = if options.record { " --record" } else { "" };
     let command =
         format!("{} run {quoted}{control}{record}{network_mode}{checkers}", program_name());
     Ok(BatchSuite { suite, file: github::suite_path_in_repo(source), command })
