@@ -183,9 +183,9 @@ fn write_random_faults(
 /// Returns `value` as one line of YAML, with its strings quoted.
 pub(super) fn inline_yaml(value: &Value) -> String {
     match value {
-        Value::Array(items) => format!("[{}]", items.iter().map(flow).join(", ")),
+        Value::Array(items) => format!("[{}]", items.iter().map(inline_yaml).join(", ")),
         Value::Object(fields) => {
-            let mut fields = fields.iter().map(|(key, value)| format!("{key}: {}", flow(value)));
+            let mut fields = fields.iter().map(|(key, value)| format!("{key}: {}", inline_yaml(value)));
             format!("{{ {} }}", fields.join(", "))
         }
         other => other.to_string(),
