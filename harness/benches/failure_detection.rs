@@ -24,7 +24,7 @@ use clap::Parser;
 use cluster::Cluster;
 use jiff::Timestamp;
 use plan::Plan;
-use plan::fault::Impaired;
+use plan::fault::ImpairAct;
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 use plan::suite::Suite;
@@ -115,7 +115,7 @@ async fn measure(nodes: usize, interval_ms: u64, loss: f64, arguments: &Argument
     cluster.await_caught_up().await?;
     if loss > 0.0 {
         let (links, how) = (Grudge::shatter(&names), Impairment { loss, ..Impairment::default() });
-        cluster.links().impair(0, &Impaired { links, how })?;
+        cluster.links().impair(0, &ImpairAct { links, how })?;
     }
     let calm = names.iter().map(|name| Log::from_now(&directory.node(name)));
     let calm = calm.collect::<Result<Vec<_>>>()?;

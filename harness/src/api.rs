@@ -28,7 +28,7 @@ pub use {
     faults::{CustomFault, Evidence, Injection, register as register_fault},
     plan::Plan,
     plan::configuration::Configuration,
-    plan::fault::Impaired,
+    plan::fault::ImpairAct,
     plan::scale::LoadSurvey,
     plan::suite::{Suite, ValidationError},
     plan::targets::inspection::{Inspector, KeyReport, PeerView},

@@ -14,7 +14,7 @@ use store_cli::TestHooks;
 pub struct NodeHooks;
 
 impl TestHooks for NodeHooks {
-    const MARKS_VARIABLE: &str = cluster::marks::VARIABLE;
+    const MARKS_VARIABLE: &str = cluster::marks::MARKS_PATH_VARIABLE;
 
     fn skewed_clock(control: &Path) -> io::Result<Arc<dyn Clock>> {
         Ok(Arc::new(SkewedClock(ClockReader::follow(control)?)))

@@ -40,7 +40,7 @@ impl Clock<'_> {
     }
 
     /// Skews new Go and static programs, which ignore the library, by patching their vDSO. Returns any error text.
-    pub fn patch(mut self) -> Result<Option<String>> {
+    pub fn patch_vdso(mut self) -> Result<Option<String>> {
         self.request(ClockRequest::Patch)
     }
 

@@ -34,7 +34,7 @@ impl Disk<'_> {
         self.node.has_new_disk = true;
         self.node.has_corrupted_disk = false;
         self.node.runs_on_corrupt_data = false;
-        self.node.is_rolled_back = false;
+        self.node.may_refuse_data = false;
         self.node.runner.request(MachineRequest::Erase)
     }
 
@@ -45,7 +45,7 @@ impl Disk<'_> {
 
     /// Allows the node to reject its data and exit, without that counting as a crash, until its disk is erased.
     pub fn allow_refusal(&mut self) {
-        self.node.is_rolled_back = true;
+        self.node.may_refuse_data = true;
     }
 
     /// Copies the data directory of a paused node, and returns the size of the copy.
@@ -56,7 +56,7 @@ impl Disk<'_> {
     /// Replaces the data of a killed node with the copy from [`Disk::save_copy`], and returns how many files had
     /// changed. Until [`Disk::end_rollback`], the node may exit without that counting as a crash.
     pub fn roll_back(&mut self) -> Result<u64> {
-        self.node.is_rolled_back = true;
+        self.node.may_refuse_data = true;
         self.node.runner.request(MachineRequest::RollBackDisk)
     }
 
@@ -72,7 +72,7 @@ impl Disk<'_> {
 
     /// Ends the tolerance that [`Disk::roll_back`] began: from now on, an exit of the node counts as a crash again.
     pub fn end_rollback(&mut self) {
-        self.node.is_rolled_back = false;
+        self.node.may_refuse_data = false;
     }
 
     /// Discards a random part of a killed node's unsynced writes. Returns the loss, and the simulation's caveats.

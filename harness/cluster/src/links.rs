@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use anyhow::{Context, Result, anyhow, bail};
-use plan::fault::{Act, Impaired};
+use plan::fault::{Act, ImpairAct};
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 use plan::suite::Suite;
@@ -55,7 +55,7 @@ impl Links {
     }
 
     /// Delays, loses or alters the packets of some links.
-    pub fn impair(&mut self, fault: u64, impaired: &Impaired) -> Result<()> {
+    pub fn impair(&mut self, fault: u64, impaired: &ImpairAct) -> Result<()> {
         self.faults.impaired.insert(fault, impaired.clone());
         self.apply_impairments()
     }
@@ -66,7 +66,7 @@ impl Links {
             return self.partition(fault, links);
         }
         // Only impaired links pass through a packet queue, so add an impairment that changes nothing.
-        self.impair(fault, &Impaired { links: links.clone(), how: Impairment::default() })?;
+        self.impair(fault, &ImpairAct { links: links.clone(), how: Impairment::default() })?;
         self.faults.holds.insert(fault, links.clone());
         self.apply_holds()
     }
@@ -96,7 +96,7 @@ impl Links {
                 Network::Hosts(hosts) => {
                     hosts.call_firewall(node, FirewallCall::BlockPort { fault, port, peers })
                 }
-                _ => self.firewall(node).and_then(|firewall| {
+                _ => self.get_or_install_firewall(node).and_then(|firewall| {
                     Ok(firewall.block_port(fault, port, &peers, /* is_leased */ false)?)
                 }),
             };
@@ -113,7 +113,7 @@ impl Links {
                 Network::Hosts(hosts) => {
                     hosts.call_firewall(to, FirewallCall::UnblockPort(fault))?
                 }
-                _ => self.firewall(to)?.unblock_port(fault)?,
+                _ => self.get_or_install_firewall(to)?.unblock_port(fault)?,
             };
             let count = |from: &str| {
                 Some(((from.to_owned(), to.to_owned()), *counts.get(&self.ipv4(from))?))
@@ -123,7 +123,7 @@ impl Links {
         Ok(dropped)
     }
 
-    fn firewall(&mut self, node: &str) -> Result<&mut Firewall> {
+    fn get_or_install_firewall(&mut self, node: &str) -> Result<&mut Firewall> {
         let Network::Namespaces(fabric) = &self.network else {
             bail!("relays have no packet filter")
         };
@@ -180,7 +180,7 @@ impl Links {
         let dropped: Result<_> = match &mut self.network {
             Network::Namespaces(fabric) => fabric.dropped().map_err(Into::into),
             Network::Relays(relays) => Ok(relays.dropped()),
-            Network::Hosts(hosts) => hosts.dropped(),
+            Network::Hosts(hosts) => hosts.dropped_packets(),
         };
         dropped.context("failed to read the counters of dropped packets")
     }

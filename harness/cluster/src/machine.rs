@@ -25,7 +25,7 @@ impl Shell for Machine {
         let environment = workloads::exported::environment();
         match self {
             Machine::Local => {
-                Box::pin(async move { command::run_with(argv, &environment, timeout).await })
+                Box::pin(async move { command::run(argv, &environment, timeout).await })
             }
             Machine::Host(agent) => Box::pin(agent.call_node(NodeCall::Run {
                 environment,

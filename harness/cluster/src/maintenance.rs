@@ -96,7 +96,7 @@ async fn await_start_outcome(node: &mut Node, deadline: Instant) -> Result<Start
         match node.poll_exit()? {
             Some(exit) if is_error_exit(exit) => {
                 node.is_started = false;
-                return Ok(StartOutcome::Refused(node.end_of_log()));
+                return Ok(StartOutcome::Refused(node.log_excerpt()));
             }
             Some(_) => return Ok(StartOutcome::Unknown),
             None if node.probe.check_ready(REPLY_TIMEOUT).await.is_ok() => {

@@ -24,14 +24,14 @@ use crate::http::get;
 use crate::tasks::JoinSet;
 
 /// Tells a node the path of its marks file. It is no command-line option, which older store builds would reject.
-pub const VARIABLE: &str = "SCHISM_MARKS";
+pub const MARKS_PATH_VARIABLE: &str = "SCHISM_MARKS";
 pub(super) const FILE: &str = "marks";
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(1);
 const METRICS_BYTES_MAX: u64 = 16 << 20;
 
 /// Returns the environment in which a node of the bundled store records marks in its directory `node_dir`.
 pub fn environment(node_dir: &Path) -> BTreeMap<String, String> {
-    BTreeMap::from([(VARIABLE.to_owned(), node_dir.join(FILE).display().to_string())])
+    BTreeMap::from([(MARKS_PATH_VARIABLE.to_owned(), node_dir.join(FILE).display().to_string())])
 }
 
 /// Scrapes the metrics of all nodes in the background.
@@ -89,13 +89,13 @@ async fn scrape(
 #[derive(Clone)]
 pub struct Counter {
     name: String,
-    last: u64,
+    last_scraped: u64,
     total: u64,
 }
 
 impl Counter {
     fn named(name: &str) -> Counter {
-        Counter { name: name.to_owned(), last: 0, total: 0 }
+        Counter { name: name.to_owned(), last_scraped: 0, total: 0 }
     }
 
     /// Adds the counter's increase since the last scrape to the total. A lower value means that the node has restarted.
@@ -105,8 +105,8 @@ impl Counter {
             rest.rsplit('}').next()?.split_whitespace().next()?.parse::<f64>().ok()
         });
         let Some(value) = samples.sum1::<f64>().map(|sum| sum.ceil() as u64) else { return };
-        self.total += value.checked_sub(self.last).unwrap_or(value);
-        self.last = value;
+        self.total += value.checked_sub(self.last_scraped).unwrap_or(value);
+        self.last_scraped = value;
     }
 }
 

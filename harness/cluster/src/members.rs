@@ -231,7 +231,7 @@ impl Node {
         if has_left {
             self.member_state = MemberState::Spare(Some(exit));
         } else if is_error_exit(exit) {
-            self.member_state = MemberState::Joining(Some(self.end_of_log()));
+            self.member_state = MemberState::Joining(Some(self.log_excerpt()));
         } else {
             return Ok(());
         }

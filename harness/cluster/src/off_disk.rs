@@ -5,7 +5,7 @@ use anyhow::Result;
 
 use super::Cluster;
 
-const REMEDY: &str =
+const DEFAULT_REMEDY: &str =
     "keep the server's data in {{data}}, or in an image set `volume` to its directory";
 
 /// Checks the nodes that had a disk fault for an outside read after the fault healed, and returns the message for one.
@@ -31,5 +31,5 @@ pub fn describe_outside_read(cluster: &mut Cluster, node: &str, file: &str) -> S
 /// Returns advice on moving the data of `node` into its data directory. A known `stray_file` makes it more specific.
 pub fn remedy(cluster: &mut Cluster, node: &str, stray_file: Option<&str>) -> String {
     let specific = stray_file.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
-    specific.unwrap_or_else(|| REMEDY.to_owned())
+    specific.unwrap_or_else(|| DEFAULT_REMEDY.to_owned())
 }

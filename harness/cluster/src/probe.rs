@@ -47,7 +47,7 @@ impl NodeProbe {
 
     /// Fails unless the command that runs after each start (`after-start`) has succeeded, and the ready check passes.
     pub async fn check_ready(&self, timeout: Duration) -> Result<()> {
-        self.after_start.check()?;
+        self.after_start.ensure_succeeded()?;
         self.run_ready_check(timeout).await
     }
 
@@ -58,7 +58,7 @@ impl NodeProbe {
     /// Returns the node's peer count and pending replica syncs. Fails while it shuts down or does not answer.
     pub async fn status(&self, timeout: Duration) -> Result<Status> {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
-        self.after_start.check()?;
+        self.after_start.ensure_succeeded()?;
         let Some(replicas) = self.target.replicas() else {
             return self.run_ready_check(timeout).await.map(|()| Status::default());
         };
@@ -67,7 +67,7 @@ impl NodeProbe {
 
     /// Returns hashes of the node's data and its pending background work, which show whether replicas have converged.
     pub async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
-        self.after_start.check()?;
+        self.after_start.ensure_succeeded()?;
         let Some(replicas) = self.target.replicas() else {
             return self.run_ready_check(timeout).await.map(|()| ReplicaState::default());
         };

@@ -16,11 +16,11 @@ use super::Cluster;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Below this much free space, `ENOSPC` in a log means a full disk. Above it, the cause may be the server's own quota.
-const LOW_BYTES: u64 = 1 << 30;
+const LOW_SPACE_BYTES: u64 = 1 << 30;
 /// A disk that refuses a write of this size is full.
-const PROBE_BYTES: usize = 256 << 10;
+const TEST_WRITE_BYTES: usize = 256 << 10;
 /// How `ENOSPC` appears in logs, in lower case.
-const MESSAGES: [&str; 4] = ["no space left", "enospc", "storagefull", "disk is full"];
+const ENOSPC_MESSAGES: [&str; 4] = ["no space left", "enospc", "storagefull", "disk is full"];
 
 /// The disk with the run directory is full.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -81,7 +81,7 @@ impl DiskSpaceWatch {
     /// Whether a test write fails for lack of space. It may succeed with no free bytes, if root uses reserved blocks.
     fn refuses_write(&self) -> bool {
         let file = tempfile::tempfile_in(&self.directory);
-        file.and_then(|mut file| file.write_all(&vec![1; PROBE_BYTES]))
+        file.and_then(|mut file| file.write_all(&vec![1; TEST_WRITE_BYTES]))
             .is_err_and(|error| is_out_of_space(&error))
     }
 }
@@ -101,8 +101,8 @@ impl Cluster {
     }
 
     fn detect_full_disk(&mut self) -> Option<String> {
-        let free_bytes = self.disk_space.free_bytes().filter(|free| *free < LOW_BYTES)?;
-        if free_bytes < PROBE_BYTES as u64 && self.disk_space.refuses_write() {
+        let free_bytes = self.disk_space.free_bytes().filter(|free| *free < LOW_SPACE_BYTES)?;
+        if free_bytes < TEST_WRITE_BYTES as u64 && self.disk_space.refuses_write() {
             return Some("it has no free space".to_owned());
         }
         let mut complaining_node = None;
@@ -112,7 +112,7 @@ impl Cluster {
                 self.disk_space.log_lengths.insert(name.clone(), length).unwrap_or_default();
             if length != start {
                 let text = node.log_since(start).to_ascii_lowercase();
-                let reports_full = MESSAGES.iter().any(|message| text.contains(message));
+                let reports_full = ENOSPC_MESSAGES.iter().any(|message| text.contains(message));
                 complaining_node = complaining_node.or(reports_full.then(|| name.clone()));
             }
         }

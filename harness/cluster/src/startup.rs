@@ -25,7 +25,7 @@ use super::instance::{Instance, MachineRequest, disk_of, schism_binary, write_fi
 use super::machine::Machine;
 use super::members::MemberState;
 use super::network::Network;
-use super::node::{Node, NodeRunner, instance_setup};
+use super::node::{Node, NodeRunner, node_setup};
 use super::probe::NodeProbe;
 use super::space::DiskSpaceWatch;
 use super::{Cluster, Links, catch_up};
@@ -201,7 +201,7 @@ impl Cluster {
             launch.fail_on_log.into_iter().chain(plan.suite.cluster.target_overrides().fail_on_log);
         launch.fail_on_log = patterns.unique().collect();
         compile_fatal_patterns(&launch.fail_on_log).with_context(error_context)?;
-        let setup = instance_setup(plan, &probe, launch.clone()).with_context(error_context)?;
+        let setup = node_setup(plan, &probe, launch.clone()).with_context(error_context)?;
         let runner = if let Network::Hosts(hosts) = &self.links.network {
             for (file, text) in &setup.files {
                 write_file(&directory.join(file), text)?;

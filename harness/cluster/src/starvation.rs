@@ -86,7 +86,7 @@ pub struct Starvation {
 struct NodeWait {
     sum: Duration,
     current_streak: Duration,
-    longest: Duration,
+    longest_streak: Duration,
 }
 
 impl Starvation {
@@ -112,7 +112,7 @@ impl Starvation {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let wait = |node: &NodeWait| CpuWait {
             total_ms: millis(node.sum),
-            longest_ms: millis(node.longest),
+            longest_ms: millis(node.longest_streak),
         };
         Starved {
             sampled_ms: millis(self.sampled),
@@ -131,7 +131,7 @@ impl NodeWait {
         let extends_streak = waited >= interval.mul_f64(STREAK_SHARE_MIN);
         self.current_streak =
             if extends_streak { self.current_streak + waited } else { Duration::ZERO };
-        self.longest = self.longest.max(self.current_streak).max(waited);
+        self.longest_streak = self.longest_streak.max(self.current_streak).max(waited);
     }
 }
 

@@ -56,7 +56,7 @@ pub enum Subject {
 impl Survey {
     /// Reads a file, with further files merged over it. Images that are present show which services
     /// have test templates.
-    pub fn with_overrides(file: &str, overrides: Vec<String>) -> Result<Survey> {
+    pub fn read(file: &str, overrides: Vec<String>) -> Result<Survey> {
         let mut options = Options { file: file.to_owned(), overrides, ..Options::default() };
         let mut refusals = Vec::new();
         let config = config::load(&options)?;

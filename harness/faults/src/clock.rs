@@ -41,7 +41,7 @@ pub struct Clock {
     /// Identifies this skew among those of the node's clock. `None` if the skew was not applied.
     slot: Option<SkewSlot>,
     /// The pending request for the node's time.
-    reading: Option<JoinHandle<Result<TimedReading>>>,
+    pending_reading: Option<JoinHandle<Result<TimedReading>>>,
     /// Whether the harness counts how often the server reads its clock, instead of asking it for the time.
     counts_server_reads: bool,
     start: Instant,
@@ -99,7 +99,7 @@ impl Fault for Clock {
         let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
         let wanted = spec.at_once.count_among(candidates.len());
         let unskewed = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
-        let act = |node| cx.for_whole_period(ClockSkewAct { node, skew: skew.clone() });
+        let act = |node| cx.for_whole_window(ClockSkewAct { node, skew: skew.clone() });
         let acts: Vec<_> = unskewed.take(wanted).map(act).collect();
         if acts.len() == wanted { acts } else { Vec::new() }
     }
@@ -109,7 +109,13 @@ impl Fault for Clock {
     }
 
     fn nemesis(act: ClockSkewAct) -> Clock {
-        Clock { act, slot: None, reading: None, counts_server_reads: false, start: Instant::now() }
+        Clock {
+            act,
+            slot: None,
+            pending_reading: None,
+            counts_server_reads: false,
+            start: Instant::now(),
+        }
     }
 }
 
@@ -138,9 +144,9 @@ impl Clock {
         limit: Duration,
         cx: &mut FaultContext<'_>,
     ) -> Result<()> {
-        let Some(reading) = &mut self.reading else { return Ok(()) };
+        let Some(reading) = &mut self.pending_reading else { return Ok(()) };
         let Ok(task_result) = timeout(limit, reading).await else { return Ok(()) };
-        self.reading = None;
+        self.pending_reading = None;
         // The node may be killed or paused. A later reading will succeed.
         let Ok(Ok(all_skews)) = task_result else { return Ok(()) };
         let measured = cx.cluster.clock(&self.act.node)?.isolate_skew(&all_skews, slot)?;
@@ -155,7 +161,7 @@ impl Clock {
     /// Records how often an external server has read a skewed time, and the likely reason if it never has.
     fn record_skewed_reads(&self, slot: SkewSlot, cx: &mut FaultContext<'_>) -> Result<()> {
         let node = &self.act.node;
-        let failure = cx.cluster.clock(node)?.patch()?;
+        let failure = cx.cluster.clock(node)?.patch_vdso()?;
         let Some(reads) = cx.cluster.clock(node)?.skewed_reads(slot)? else { return Ok(()) };
         cx.evidence.set_effective(reads > 0);
         cx.evidence.note("wrong times shown", reads);
@@ -182,7 +188,7 @@ impl Nemesis for Clock {
         };
         self.counts_server_reads = cx.cluster.clock(node)?.skewed_reads(slot)?.is_some();
         if !self.counts_server_reads {
-            self.reading = Some(cx.cluster.clock(node)?.read()?);
+            self.pending_reading = Some(cx.cluster.clock(node)?.read()?);
         }
         Ok(())
     }
@@ -191,9 +197,9 @@ impl Nemesis for Clock {
         let Some(slot) = self.slot else { return Ok(()) };
         self.record_clock_reading(slot, Duration::ZERO, &mut cx).await?;
         if self.counts_server_reads {
-            cx.cluster.clock(&self.act.node)?.patch()?;
-        } else if self.reading.is_none() {
-            self.reading = Some(cx.cluster.clock(&self.act.node)?.read()?);
+            cx.cluster.clock(&self.act.node)?.patch_vdso()?;
+        } else if self.pending_reading.is_none() {
+            self.pending_reading = Some(cx.cluster.clock(&self.act.node)?.read()?);
         }
         Ok(())
     }

@@ -20,7 +20,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// If `run` fails and its node exits within this time, the exit is attributed to the command.
 const EXIT_DELAY_MAX: Duration = Duration::from_secs(1);
 /// How much of a command's output the history keeps.
-const OUTPUT_CHARS: usize = 300;
+const OUTPUT_CHARS_MAX: usize = 300;
 
 fault_options! {
     /// Parameters of an operator's command.
@@ -355,5 +355,5 @@ fn describe(result: &Result<String>) -> String {
         Ok(output) => format!("succeeded: {}", output.trim()),
         Err(error) => format!("failed: {error:#}"),
     };
-    format!("{text:.OUTPUT_CHARS$}")
+    format!("{text:.OUTPUT_CHARS_MAX$}")
 }

@@ -80,7 +80,7 @@ impl Fault for Corruption {
     fn draw(spec: &CorruptionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let chosen_nodes = spec.common().choose_nodes(cx, rng).into_iter();
         let act = |node| CorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        chosen_nodes.map(|node| cx.for_whole_period(act(node))).collect()
+        chosen_nodes.map(|node| cx.for_whole_window(act(node))).collect()
     }
 
     fn nemesis(act: CorruptionAct) -> Corruption {

@@ -16,7 +16,7 @@ pub struct CrashLoop {
     node: String,
     kills: u64,
     /// How often `poll` was called since the last kill. The calls are about 50 ms apart.
-    polls: u64,
+    polls_since_kill: u64,
 }
 
 impl Fault for CrashLoop {
@@ -49,7 +49,7 @@ impl Fault for CrashLoop {
     }
 
     fn nemesis(node: String) -> CrashLoop {
-        CrashLoop { node, kills: 0, polls: 0 }
+        CrashLoop { node, kills: 0, polls_since_kill: 0 }
     }
 }
 
@@ -75,12 +75,12 @@ impl Nemesis for CrashLoop {
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.polls += 1;
+        self.polls_since_kill += 1;
         // Uptimes are 1, 2, 1, 4, 1, 2, 1, 8, … polls, so that even a slow server sometimes reaches its recovery.
-        if self.polls < (1 << self.kills.max(1).trailing_zeros()) {
+        if self.polls_since_kill < (1 << self.kills.max(1).trailing_zeros()) {
             return Ok(());
         }
-        self.polls = 0;
+        self.polls_since_kill = 0;
         self.kill_and_start(cx).await
     }
 

@@ -204,7 +204,7 @@ impl Fault for CrashPoint {
         let last = 1_u64 << rng.random_range(1..=4_u32);
         let nth = rng.random_range(1..=last);
         let nodes = spec.common().choose_nodes(cx, rng).into_iter();
-        nodes.map(|node| cx.for_whole_period(spec.act(node, nth))).collect()
+        nodes.map(|node| cx.for_whole_window(spec.act(node, nth))).collect()
     }
 
     fn describe_act(act: &CrashPointAct) -> ActInfo {

@@ -118,7 +118,7 @@ impl Fault for Disk {
     fn draw(spec: &DiskSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let DiskSpec { error, power_loss, .. } = *spec;
         let victims = spec.common().choose_nodes(cx, rng).into_iter();
-        victims.map(|node| cx.for_whole_period(DiskAct { node, error, power_loss })).collect()
+        victims.map(|node| cx.for_whole_window(DiskAct { node, error, power_loss })).collect()
     }
 
     fn describe_act(act: &DiskAct) -> ActInfo {

@@ -137,7 +137,7 @@ impl Fault for FileCorruption {
     ) -> TimedActs<Self> {
         let act = |node| FileCorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
         let victims = spec.victim_options(cx.suite).choose_nodes(cx, rng);
-        victims.into_iter().map(|node| cx.for_whole_period(act(node))).collect()
+        victims.into_iter().map(|node| cx.for_whole_window(act(node))).collect()
     }
 
     fn describe_options(_: &FileCorruptionSpec) -> OptionsInfo {

@@ -51,7 +51,7 @@ pub struct Hold {
     /// The directed links whose packets are queued. As in Jepsen, a `Grudge` lists whom each node cannot hear from.
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.
-    before: PacketQueueCounts,
+    counters_at_start: PacketQueueCounts,
 }
 
 impl Fault for Hold {
@@ -88,7 +88,7 @@ impl Fault for Hold {
         let nodes = shuffled(&candidates(spec, cx.suite), rng);
         let acts = nodes.iter().take(spec.at_once.count_among(nodes.len())).map(|node| {
             let peers = peers(spec, cx.suite, node);
-            cx.for_whole_period(HoldAct { node: node.clone(), peers, direction: spec.direction })
+            cx.for_whole_window(HoldAct { node: node.clone(), peers, direction: spec.direction })
         });
         acts.collect()
     }
@@ -103,7 +103,7 @@ impl Fault for Hold {
     }
 
     fn nemesis(act: HoldAct) -> Hold {
-        Hold { links: act.held_links(), before: PacketQueueCounts::default() }
+        Hold { links: act.held_links(), counters_at_start: PacketQueueCounts::default() }
     }
 }
 
@@ -124,15 +124,17 @@ fn peers(spec: &HoldSpec, suite: &Suite, node: &str) -> Vec<String> {
 impl Nemesis for Hold {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.links().queue_packets(cx.fault, &self.links)?;
-        self.before = cx.cluster.links().queue_counts(&self.links)?;
+        self.counters_at_start = cx.cluster.links().queue_counts(&self.links)?;
         Ok(())
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let links = cx.cluster.links();
-        let queued = links.queue_counts(&self.links)?.queued.saturating_sub(self.before.queued);
+        let queued =
+            links.queue_counts(&self.links)?.queued.saturating_sub(self.counters_at_start.queued);
         links.heal(cx.fault)?;
-        let dropped = links.queue_counts(&self.links)?.dropped.saturating_sub(self.before.dropped);
+        let dropped =
+            links.queue_counts(&self.links)?.dropped.saturating_sub(self.counters_at_start.dropped);
         cx.evidence.set_effective(queued > 0);
         cx.evidence.note("packets held", queued);
         if dropped > 0 {

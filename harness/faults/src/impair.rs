@@ -5,7 +5,7 @@
 
 use cluster::LinkStatistics;
 use plan::fault::direction::Direction;
-use plan::fault::links::{Impaired, LinkSelection, Shape, describe_links, validate_impairment};
+use plan::fault::links::{ImpairAct, LinkSelection, Shape, describe_links, validate_impairment};
 use plan::impairment::Impairment;
 use run::nemesis::fault::measure_links;
 
@@ -86,13 +86,13 @@ impl ImpairSpec {
 
 /// The state of one active `impair` fault. Its act (planned injection) holds the links and their impairment.
 pub struct Impair {
-    act: Impaired,
-    before: LinkStatistics,
+    act: ImpairAct,
+    counters_at_start: LinkStatistics,
 }
 
 impl Fault for Impair {
     type Options = ImpairSpec;
-    type Act = Impaired;
+    type Act = ImpairAct;
     type Nemesis = Impair;
 
     const INFO: FaultInfo = FaultInfo {
@@ -154,7 +154,7 @@ impl Fault for Impair {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
         let selection = spec.selection();
         let links = selection.draw(selection.shapes.first().and(Some(shape)), cx, rng);
-        vec![cx.for_whole_period(Impaired { links, how: spec.impairment() })]
+        vec![cx.for_whole_window(ImpairAct { links, how: spec.impairment() })]
     }
 
     fn describe_options(spec: &ImpairSpec) -> OptionsInfo {
@@ -166,27 +166,27 @@ impl Fault for Impair {
         }
     }
 
-    fn describe_act(act: &Impaired) -> ActInfo {
+    fn describe_act(act: &ImpairAct) -> ActInfo {
         let summary = format!("{}: {}", describe_links(&act.links), act.how);
         ActInfo { impairment: Some(act.how), ..ActInfo::new(act, summary) }
     }
 
-    fn nemesis(act: Impaired) -> Impair {
-        Impair { act, before: LinkStatistics::new() }
+    fn nemesis(act: ImpairAct) -> Impair {
+        Impair { act, counters_at_start: LinkStatistics::new() }
     }
 }
 
 #[async_trait]
 impl Nemesis for Impair {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.links().packet_counters();
+        self.counters_at_start = cx.cluster.links().packet_counters();
         cx.cluster.links().impair(cx.fault, &self.act)
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let after = cx.cluster.links().packet_counters();
         cx.cluster.links().heal(cx.fault)?;
-        measure_links(&self.act, &self.before, &after, cx.evidence);
+        measure_links(&self.act, &self.counters_at_start, &after, cx.evidence);
         Ok(Healed::Over)
     }
 }

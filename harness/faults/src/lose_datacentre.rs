@@ -164,7 +164,7 @@ impl Fault for LoseDatacentre {
             LostDatacentre { datacentre, nodes }
         });
         let free = lost.filter(|lost| !lost.nodes.iter().any(|node| cx.is_reserved(node)));
-        free.take(1).map(|lost| cx.for_whole_period(lost)).collect()
+        free.take(1).map(|lost| cx.for_whole_window(lost)).collect()
     }
 
     fn narrow_to_eligible(

@@ -66,7 +66,7 @@ fn swizzle(
 pub struct Partition {
     grudge: Grudge,
     /// The number of dropped packets on each link when the partition began.
-    before: DroppedPackets,
+    dropped_at_start: DroppedPackets,
 }
 
 impl Fault for Partition {
@@ -131,14 +131,14 @@ impl Fault for Partition {
             let target = cx.suite.cluster.target();
             let primaries = target.keyspaces().map(|ring| ring.primaries(&configuration, key));
             let primaries = primaries.unwrap_or_default();
-            return vec![cx.for_whole_period(spec.direction.links_between(&primaries, &all))];
+            return vec![cx.for_whole_window(spec.direction.links_between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
             Some(Shape::Swizzle) => {
                 let nodes = if spec.nodes.is_empty() { &all } else { &spec.nodes };
                 swizzle(nodes, &all, cx.window.lasting, rng)
             }
-            shape => vec![cx.for_whole_period(spec.selection().draw(shape, cx, rng))],
+            shape => vec![cx.for_whole_window(spec.selection().draw(shape, cx, rng))],
         }
     }
 
@@ -165,21 +165,21 @@ impl Fault for Partition {
     }
 
     fn nemesis(grudge: Grudge) -> Partition {
-        Partition { grudge, before: DroppedPackets::new() }
+        Partition { grudge, dropped_at_start: DroppedPackets::new() }
     }
 }
 
 #[async_trait]
 impl Nemesis for Partition {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.links().dropped()?;
+        self.dropped_at_start = cx.cluster.links().dropped()?;
         cx.cluster.links().partition(cx.fault, &self.grudge)
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         cx.cluster.links().heal(cx.fault)?;
         let after = cx.cluster.links().dropped()?;
-        record_dropped_packets(&self.grudge, &self.before, &after, cx.evidence);
+        record_dropped_packets(&self.grudge, &self.dropped_at_start, &after, cx.evidence);
         Ok(Healed::Over)
     }
 }

@@ -81,7 +81,7 @@ impl Fault for PortPartition {
         rng: &mut ChaCha8Rng,
     ) -> TimedActs<Self> {
         let links = spec.selection().draw(spec.shapes.choose(rng).copied(), cx, rng);
-        vec![cx.for_whole_period(PortPartitionAct { links, port: spec.port })]
+        vec![cx.for_whole_window(PortPartitionAct { links, port: spec.port })]
     }
 
     fn describe_options(spec: &PortPartitionSpec) -> OptionsInfo {

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::prelude::*;
 
 /// The time between two rounds, in which nodes can reconnect.
-const INTERVAL: Duration = Duration::from_millis(200);
+const ROUND_INTERVAL: Duration = Duration::from_millis(200);
 /// In each round, one receiving node is paused this long before its reset, so that unread data piles up.
 const FIRST_RECEIVER_PAUSE: Duration = Duration::from_millis(60);
 /// The other receivers are paused only until the stop signal has reached all their threads.
@@ -92,7 +92,7 @@ impl Fault for Reset {
 
     fn draw(spec: &ResetSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let links = spec.selection().draw(None, cx, rng);
-        vec![cx.for_whole_period(ResetAct { links, port: spec.port })]
+        vec![cx.for_whole_window(ResetAct { links, port: spec.port })]
     }
 
     fn describe_act(act: &ResetAct) -> ActInfo {
@@ -127,7 +127,7 @@ impl Nemesis for Reset {
             self.total.connections += connections;
             self.total.discarded_bytes += discarded_bytes;
         }
-        (self.rounds, self.next_round) = (self.rounds + 1, Instant::now() + INTERVAL);
+        (self.rounds, self.next_round) = (self.rounds + 1, Instant::now() + ROUND_INTERVAL);
         cx.evidence.set_effective(self.total.connections > 0);
         cx.evidence.note("connections reset", self.total.connections);
         cx.evidence.note("bytes discarded", self.total.discarded_bytes);

@@ -103,7 +103,7 @@ impl Fault for RollingRestart {
         if nodes.is_empty() {
             return Vec::new();
         }
-        vec![cx.for_whole_period(RestartAct { nodes, program: spec.program.clone() })]
+        vec![cx.for_whole_window(RestartAct { nodes, program: spec.program.clone() })]
     }
 
     fn describe_options(_: &RestartSpec) -> OptionsInfo {

@@ -76,7 +76,7 @@ pub fn migrate_suite(suite: &mut Value) {
             let workload = entry.get_mut("workload").and_then(Value::as_mapping_mut);
             for (name, options) in workload.into_iter().flatten() {
                 if name == "append" || name == "predicate" {
-                    keep_fixed_shape(options);
+                    keep_fixed_sizes(options);
                 }
                 rename_value(options.get_mut("checkers"), CHECKERS);
                 rename_value(options.get_mut("model"), MODELS);
@@ -86,7 +86,7 @@ pub fn migrate_suite(suite: &mut Value) {
 }
 
 /// In format 1, setting a size limit also kept transaction sizes from varying. Today that needs `varying: false`.
-fn keep_fixed_shape(options: &mut Value) {
+fn keep_fixed_sizes(options: &mut Value) {
     if let Value::Mapping(options) = options
         && ["keys", "writes-per-key", "max-length"].iter().any(|key| options.contains_key(key))
     {

@@ -45,7 +45,7 @@ pub struct ScriptLine {
 #[derive(Debug)]
 pub struct Script {
     /// The operations that each worker has yet to send.
-    lines: Vec<VecDeque<Invocation>>,
+    pending_by_worker: Vec<VecDeque<Invocation>>,
     /// For each copy, how many of its operations have ended. Workers compare this with [`ScriptLine::after`].
     ended: Vec<Arc<AtomicU64>>,
 }
@@ -68,25 +68,28 @@ impl Script {
                 lines[copy * clients + *client as usize].push_back(workload.restore(invocation));
             }
         }
-        Some(Script { lines, ended: (0..copies).map(|_| Arc::default()).collect() })
+        Some(Script {
+            pending_by_worker: lines,
+            ended: (0..copies).map(|_| Arc::default()).collect(),
+        })
     }
 
     /// Returns the counter of ended operations of the copy to which `worker` belongs.
     pub fn ended(&self, worker: u32) -> Arc<AtomicU64> {
-        let clients = self.lines.len() / self.ended.len();
+        let clients = self.pending_by_worker.len() / self.ended.len();
         self.ended[worker as usize / clients].clone()
     }
 }
 
 impl Generator for Script {
     fn next(&mut self, worker: u32) -> Option<Invocation> {
-        self.lines.get_mut(worker as usize)?.pop_front()
+        self.pending_by_worker.get_mut(worker as usize)?.pop_front()
     }
 
     fn observe(&mut self, event: &Event) {
         if let (Process::Client(process), false) = (&event.process, event.kind == Kind::Invoke) {
             // As in Jepsen, a worker's process number grows by the number of workers after an indefinite result.
-            self.ended(process % self.lines.len() as u32).fetch_add(1, Relaxed);
+            self.ended(process % self.pending_by_worker.len() as u32).fetch_add(1, Relaxed);
         }
     }
 }

@@ -64,7 +64,7 @@ pub struct Timeline {
 struct WaitingFault {
     operations: u64,
     fault: u64,
-    at: Duration,
+    latest_start: Duration,
     lasting: Duration,
 }
 
@@ -85,7 +85,12 @@ impl Timeline {
             steps.insert((planned.end(), TimelineStep::End(fault)));
             ends.insert(fault, (planned.end(), lasting));
             let count = planned.after_operations;
-            waiting.extend(count.map(|operations| WaitingFault { operations, fault, at, lasting }));
+            waiting.extend(count.map(|operations| WaitingFault {
+                operations,
+                fault,
+                latest_start: at,
+                lasting,
+            }));
         }
         let faults_phase = phases.warm_up..phases.warm_up + phases.faults;
         Timeline { steps, waiting, ends, faults_phase }
@@ -131,12 +136,12 @@ impl Timeline {
             return;
         }
         let is_triggered =
-            |fault: &mut WaitingFault| fault.operations <= operations && now < fault.at;
+            |fault: &mut WaitingFault| fault.operations <= operations && now < fault.latest_start;
         let triggered: Vec<WaitingFault> = self.waiting.extract_if(.., is_triggered).collect();
-        for &WaitingFault { fault, at, lasting, operations } in &triggered {
+        for &WaitingFault { fault, latest_start: at, lasting, operations } in &triggered {
             // Faults that wait for the same number of operations keep their offsets from each other.
             let together = triggered.iter().filter(|other| other.operations == operations);
-            let first = together.map(|other| other.at).min().unwrap_or(at);
+            let first = together.map(|other| other.latest_start).min().unwrap_or(at);
             let moved = now + at.saturating_sub(first);
             self.steps.remove(&(at, TimelineStep::Begin(fault)));
             self.steps.insert((moved, TimelineStep::Begin(fault)));

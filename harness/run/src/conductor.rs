@@ -37,7 +37,7 @@ impl<'r> Conductor<'r> {
     pub fn new(run: RunContext<'r>, cluster: Cluster, journal: &Journal) -> Conductor<'r> {
         Conductor {
             supervisor: Supervisor::new(run, cluster),
-            machine_load: MachineLoad::watch(),
+            machine_load: MachineLoad::start(),
             leader_changes: LeaderChanges::new(journal),
             is_complete: false,
         }

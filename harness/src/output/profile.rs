@@ -10,7 +10,7 @@ pub(crate) fn warn_if_unoptimized() {
     warn("the latencies and throughput that it measures are not representative");
 }
 
-pub(crate) fn warn_about_large_history() {
+pub(crate) fn warn_if_unoptimized_for_large_history() {
     warn("it checks large histories many times more slowly");
 }
 

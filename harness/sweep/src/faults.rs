@@ -15,7 +15,7 @@ use serde_yaml::with::singleton_map_recursive;
 
 /// The durations of warm-up, fault and recovery for lightweight targets. They are long enough that three seeds give a
 /// 99th percentile, and that every operation scheduled during the fault is sent or dropped before the clients stop.
-const PHASES_MS: [u64; 3] = [1200, 2500, 300];
+const LIGHTWEIGHT_PHASES_MS: [u64; 3] = [1200, 2500, 300];
 /// Phase durations for external servers, which take longer to accept clients, and may have to elect a leader.
 const EXTERNAL_PHASES_MS: [u64; 3] = [6000, 6000, 4000];
 
@@ -89,7 +89,7 @@ impl Fault {
         let value = self.to_possible_value().expect("no fault is hidden");
         let are_lightweight = targets.iter().all(|target| target.info.is_lightweight);
         let [warm_up_min, default_ms, recovery] =
-            if are_lightweight { PHASES_MS } else { EXTERNAL_PHASES_MS };
+            if are_lightweight { LIGHTWEIGHT_PHASES_MS } else { EXTERNAL_PHASES_MS };
         // The fault-free baseline is at least as long as the fault.
         let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up_min.into());
         let lasting = lasting.unwrap_or(Duration::from_millis(default_ms));

@@ -49,7 +49,7 @@ pub(crate) fn parse(
             .strip_suffix(MARKS)
             .ok_or_else(|| format!("`{word}` comes before any property"))?;
         let reason = words.peeking_take_while(|word| !word.ends_with(MARKS)).join(" ");
-        let checkers = checkers(property, names, available)?;
+        let checkers = checkers_of_property(property, names, available)?;
         let expected = if word.ends_with('✓') {
             Expected::Holds
         } else if property.is_empty() {
@@ -82,7 +82,7 @@ fn reject_mistyped_marks(cell: &str, names: &BTreeMap<String, String>) -> Result
     Ok(())
 }
 
-fn checkers(
+fn checkers_of_property(
     property: &str,
     names: &BTreeMap<String, String>,
     available: &[String],

@@ -14,7 +14,7 @@ use workloads::WorkloadSpec;
 
 use super::Fault;
 
-struct Case {
+struct KeyspaceUnderFault {
     quorum: PartialQuorum,
     policy: Policy,
     is_sloppy: bool,
@@ -47,7 +47,7 @@ pub(super) fn expected_verdict(
     if is_register == (settings.policy == Policy::Siblings) || !settings.causality.is_default() {
         return None;
     }
-    let case = Case {
+    let case = KeyspaceUnderFault {
         quorum,
         policy: settings.policy,
         is_sloppy: settings.quorum == Quorum::Sloppy,
@@ -64,7 +64,7 @@ pub(super) fn expected_verdict(
     }
 }
 
-impl Case {
+impl KeyspaceUnderFault {
     fn linearizability(&self) -> Expected {
         match self.stale_reads() {
             Holds if !matches!(self.policy, Policy::Register | Policy::Consensus) => {

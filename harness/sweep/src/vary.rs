@@ -20,7 +20,7 @@ pub struct Variation {
     values: Vec<String>,
 }
 
-struct Variant {
+struct RowSuite {
     name: String,
     suite: Suite,
 }
@@ -54,7 +54,7 @@ pub fn vary(
     let targets = variants.iter().map(|variant| variant.suite.cluster.target()).collect_vec();
     let columns = faults.columns(&[], &targets)?;
     let mut grid = Grid::default();
-    for Variant { name, suite } in variants {
+    for RowSuite { name, suite } in variants {
         let row = heading(&name, &suite.about);
         for (fault, column) in &columns {
             let suite = Suite {
@@ -85,7 +85,7 @@ pub fn vary(
     Ok(grid)
 }
 
-fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Variant>> {
+fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<RowSuite>> {
     if let Some(name) = variations.iter().map(|variation| &variation.name).duplicates().next() {
         bail!("--vary names `{name}` twice; list its values once, separated by commas");
     }
@@ -102,14 +102,14 @@ fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Vari
         // Ignore the suite's `known-failures`: a sweep reports all violations, and fails only on those that theory
         // rules out.
         suite.known_failures.clear();
-        Ok(Variant { name: if name.is_empty() { suite.suite.clone() } else { name }, suite })
+        Ok(RowSuite { name: if name.is_empty() { suite.suite.clone() } else { name }, suite })
     });
     variants.collect()
 }
 
 /// Fails if two rows have the same suite, because the sweep would compare a configuration with itself.
 fn ensure_distinct_rows(grid: &Grid) -> Result<()> {
-    let mut rows: Vec<Variant> = Vec::new();
+    let mut rows: Vec<RowSuite> = Vec::new();
     for cell in grid.cells.iter().step_by(grid.faults.len()) {
         let suite = Suite { suite: String::new(), about: String::new(), ..cell.suite.clone() };
         if let Some(equal) = rows.iter().find(|row| row.suite == suite) {
@@ -120,7 +120,7 @@ fn ensure_distinct_rows(grid: &Grid) -> Result<()> {
                 cell.configuration
             );
         }
-        rows.push(Variant { name: cell.configuration.clone(), suite });
+        rows.push(RowSuite { name: cell.configuration.clone(), suite });
     }
     Ok(())
 }

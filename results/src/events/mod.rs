@@ -182,7 +182,7 @@ impl<'h> RunEvents<'h> {
     }
 
     /// Whether the run has recorded its processes and the times of its logs.
-    pub fn has_journal(&self) -> bool {
+    pub fn has_log_times(&self) -> bool {
         !self.logs.is_empty()
     }
 

@@ -67,7 +67,7 @@ impl RunEvents<'_> {
         }
         // The state of the process shows a pause or a kill, and the faults of its steps show a scenario.
         let is_redundant =
-            |kind| self.has_journal() && ["pause", "kill", "scenario"].contains(&kind);
+            |kind| self.has_log_times() && ["pause", "kill", "scenario"].contains(&kind);
         for fault in self.faults.iter().filter(|it| !is_redundant(it.kind.as_str())) {
             let Some(begin) = fault.begin else { continue };
             let window = Window {

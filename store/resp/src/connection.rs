@@ -36,7 +36,7 @@ impl Connection {
 
     /// [`Connection::open`] with the TLS settings and the password of `server`.
     pub async fn open_to(server: &Endpoint, timeout: Duration) -> std::io::Result<Connection> {
-        let stream = tokio::time::timeout(timeout, RespStream::connect_to(server)).await??;
+        let stream = tokio::time::timeout(timeout, RespStream::connect(server)).await??;
         Ok(Connection {
             stream,
             timeout,

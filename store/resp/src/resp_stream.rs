@@ -24,7 +24,7 @@ pub struct RespStream {
 
 impl RespStream {
     /// Connects to `server`, with its TLS settings and password.
-    pub async fn connect_to(server: &Endpoint) -> io::Result<RespStream> {
+    pub async fn connect(server: &Endpoint) -> io::Result<RespStream> {
         let stream = server.connect().await?;
         let (unsent, received, decoder, unanswered) = Default::default();
         Ok(RespStream { stream, unsent, received, decoder, unanswered })

@@ -42,12 +42,7 @@ impl Import {
 
     /// Fails if the cluster would refuse these values, or keep only some of them. The expiry time is
     /// in milliseconds since 1970.
-    pub fn check_expiring(
-        &self,
-        key: &[u8],
-        values: &[Bytes],
-        expires_ms: Option<u64>,
-    ) -> Result<()> {
+    pub fn check(&self, key: &[u8], values: &[Bytes], expires_ms: Option<u64>) -> Result<()> {
         self.cluster.check_fits(key, values, expires_ms)?;
         let (keyspace, kind) = self.cluster.keyspace(key)?;
         let problem = match kind {
@@ -77,7 +72,7 @@ impl Import {
         values: Vec<Bytes>,
         expires_ms: Option<u64>,
     ) -> Result<()> {
-        self.check_expiring(&key, &values, expires_ms)?;
+        self.check(&key, &values, expires_ms)?;
         // Writing it would delete the key's current value.
         if has_expired(expires_ms, self.cluster.description.now_ms.unwrap_or(0)) {
             self.expired += 1;

@@ -112,6 +112,6 @@ pub(super) fn begin(
     let checkpoint = move || maps.clone().checkpoint_all().boxed();
     let coordinator = coordinator.clone();
     loops.spawn(async move {
-        reaper.run_with(&checkpoint, Some(&coordinator), is_paused, every, stop).await;
+        reaper.run(&checkpoint, Some(&coordinator), is_paused, every, stop).await;
     });
 }

@@ -46,7 +46,7 @@ enum Expected {
 impl RespPipeline {
     pub(super) async fn open(server: &Endpoint) -> io::Result<RespPipeline> {
         Ok(RespPipeline {
-            stream: RespStream::connect_to(server).await?,
+            stream: RespStream::connect(server).await?,
             tickets: VecDeque::new(),
             waits: false,
             has_contexts: false,

@@ -87,7 +87,7 @@ impl BenchProtocol {
             BenchProtocol::RespAt(endpoints) => endpoints.get(&server).cloned(),
             _ => None,
         };
-        let mut stream = RespStream::connect_to(&endpoint.unwrap_or_else(|| server.into())).await?;
+        let mut stream = RespStream::connect(&endpoint.unwrap_or_else(|| server.into())).await?;
         stream.queue(&["INFO", "replication"]);
         match stream.reply().await? {
             Reply::Bulk(info) => Ok(String::from_utf8_lossy(&info).contains("role:slave")),

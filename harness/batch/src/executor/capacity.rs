@@ -35,7 +35,7 @@ struct Usage {
 
 impl Usage {
     /// Assumes that a run needs most of a CPU, until measurements outweigh that.
-    fn assumed(cpus: usize) -> Usage {
+    fn initial_estimate(cpus: usize) -> Usage {
         Usage { runs: cpus as f64, busy: 0.7 }
     }
 
@@ -60,7 +60,7 @@ impl Capacity {
             idle_min,
             measured_at: Instant::now(),
             ticks: CpuTicks::now(),
-            usage: Usage::assumed(cpu_count()),
+            usage: Usage::initial_estimate(cpu_count()),
         }
     }
 
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn a_moment_of_idleness_admits_no_run_that_the_machine_cannot_sustain() {
-        let mut usage = Usage::assumed(2);
+        let mut usage = Usage::initial_estimate(2);
         (0..3).for_each(|_| usage.add(2, 0.1));
         assert!(usage.predicted_idle(3) < IDLE_MIN, "the clusters may only be starting");
         (0..40).for_each(|_| usage.add(2, 0.1));

@@ -16,7 +16,7 @@ const WINDOW: Duration = Duration::from_secs(1);
 const CPUS_MAX: f64 = 0.5;
 const SHARE_MAX: f64 = 0.25;
 /// A light load also writes at most this many bytes per second, because more can delay an fsync.
-const WRITES_MAX: f64 = 20e6;
+const WRITE_RATE_MAX: f64 = 20e6;
 
 pub(super) struct ServerLoad {
     run_pid: u32,
@@ -57,7 +57,7 @@ impl ServerLoad {
         };
         let is_light = per_second(|usage| usage.cpu_ms) / 1000.0
             <= CPUS_MAX.min(cpu_count() as f64 * SHARE_MAX)
-            && per_second(|usage| usage.written_bytes) <= WRITES_MAX;
+            && per_second(|usage| usage.written_bytes) <= WRITE_RATE_MAX;
         self.is_light = Some(is_light && self.is_light != Some(false));
     }
 

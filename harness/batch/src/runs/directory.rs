@@ -43,7 +43,9 @@ pub fn lock_results_dir(directory: &Path) -> Result<File> {
         );
     }
     if !has_only_usage_error(directory) {
-        BatchRecord::FILES.into_iter().try_for_each(|name| ensure_unused(directory, name))?;
+        BatchRecord::RECORD_AND_REPORT_FILES
+            .into_iter()
+            .try_for_each(|name| ensure_unused(directory, name))?;
     }
     Ok(lock)
 }

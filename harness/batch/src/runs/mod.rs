@@ -34,10 +34,10 @@ pub use selection::{Selection, Shard};
 
 use crate::executor::{Cancelled, Executor, Job, ProcessOutput};
 
-const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
+const UNFINISHED_RUN_MESSAGE: &str = "The run did not finish, and was not checked.";
 /// To bound the record's size, only this many runs of each status (such as invalid) keep their counterexample in it.
 /// A run that shows a new kind of failure keeps its counterexample until twice this number is reached.
-const DETAILED_MAX: usize = 50;
+const COUNTEREXAMPLES_MAX: usize = 50;
 /// After this many harness errors in a row in runs on remote hosts, a host is assumed to be down.
 const HOST_ERRORS_MAX: usize = 5;
 
@@ -151,7 +151,7 @@ impl Batch {
     fn unfinished_run(&self, suite: &str, seed: u64) -> Run {
         let BatchSuite { file, command, .. } = &self.suites[suite];
         Run {
-            message: NOT_CHECKED.to_owned(),
+            message: UNFINISHED_RUN_MESSAGE.to_owned(),
             file: file.clone(),
             directory: Some(run_directory(&self.directory, suite, seed)),
             ..Run::new(suite, seed, Status::CutShort, &format!("{command} --seed {seed}"))
@@ -208,7 +208,7 @@ impl Batch {
         let detailed = || runs.iter().filter(|run| run.status == status && !run.details.is_empty());
         let is_new =
             detailed().filter(|run| run.fingerprint == runs[index].fingerprint).count() == 1;
-        if detailed().count() > if is_new { 2 * DETAILED_MAX } else { DETAILED_MAX } {
+        if detailed().count() > if is_new { 2 * COUNTEREXAMPLES_MAX } else { COUNTEREXAMPLES_MAX } {
             runs[index].details.clear();
         }
         let unwanted = runs[index].directory.take_if(|_| match self.keep {

@@ -43,7 +43,8 @@ pub struct BatchRecord {
 impl BatchRecord {
     /// The name of the record's file.
     pub const FILE: &str = "batch.json";
-    pub(crate) const FILES: [&str; 3] = [BatchRecord::FILE, Report::JUNIT, Report::MARKDOWN];
+    pub(crate) const RECORD_AND_REPORT_FILES: [&str; 3] =
+        [BatchRecord::FILE, Report::JUNIT, Report::MARKDOWN];
 
     /// Parses a record that was read from `directory`. Its run directories are looked up there, and not at their
     /// recorded paths, because it may come from another machine.
@@ -123,7 +124,7 @@ impl BatchRecord {
         let report = self.report();
         let junit = report.junit().context("failed to save the reports")?;
         let texts = [self.to_json(&report)? + "\n", junit, report.markdown()];
-        let files = BatchRecord::FILES.into_iter().zip(texts);
+        let files = BatchRecord::RECORD_AND_REPORT_FILES.into_iter().zip(texts);
         for (name, text) in files.filter(|(name, _)| wanted(name)) {
             results::write_report(&directory.join(name), text.as_bytes())
                 .context("failed to save the result")?;

@@ -57,7 +57,10 @@ impl BatchRecorder {
     pub fn use_output_dir(&mut self, directory: &Path) -> Result<()> {
         self.output_dir = Some(Location::new(directory)?);
         self.save()?;
-        for report in BatchRecord::FILES.into_iter().filter(|&name| name != BatchRecord::FILE) {
+        for report in BatchRecord::RECORD_AND_REPORT_FILES
+            .into_iter()
+            .filter(|&name| name != BatchRecord::FILE)
+        {
             let _ = fs::remove_file(directory.join(report));
         }
         Ok(())
@@ -89,7 +92,7 @@ impl BatchRecorder {
     }
 
     /// Returns a record with only this invocation.
-    pub fn record(&self) -> BatchRecord {
+    pub fn to_record(&self) -> BatchRecord {
         self.record_in(self.directory().unwrap_or(Path::new(".")))
     }
 

@@ -32,7 +32,7 @@ type CountedAttempts<'r> = BTreeMap<((&'r str, u64), &'r VariableValues), Attemp
 /// The shards of one batch or exploration that a merged record lacks.
 struct MissingShards<'r, T> {
     /// One of the shards that are present. It names the suites and seeds, which are the same for the missing ones.
-    sibling: &'r T,
+    present_shard: &'r T,
     shard_count: u16,
     numbers: BTreeSet<u16>,
 }
@@ -90,7 +90,7 @@ impl BatchRecord {
     fn problems(&self, missing_shards: &[MissingShards<'_, Selection>]) -> Vec<String> {
         let mut problems = Vec::new();
         for missing in missing_shards {
-            let Selection { suites, seeds, variables, .. } = missing.sibling;
+            let Selection { suites, seeds, variables, .. } = missing.present_shard;
             let values = variables.iter().map(|(name, value)| format!(", {name}={value}")).join("");
             let suites = suites.iter().join(", ");
             problems.push(missing.describe(&format!("seeds {seeds} of {suites}{values}")));
@@ -102,7 +102,7 @@ impl BatchRecord {
             for missing in
                 find_missing_shards(shards, |part| ((&part.name, &part.round), part.shard))
             {
-                let name = &missing.sibling.name;
+                let name = &missing.present_shard.name;
                 problems.push(missing.describe(&format!("exploration of {name}")));
             }
             problems.extend(
@@ -129,7 +129,7 @@ fn choose_attempts<'r>(
             *chosen = attempt;
         }
     };
-    for &MissingShards { sibling, ref numbers, .. } in missing_shards {
+    for &MissingShards { present_shard: sibling, ref numbers, .. } in missing_shards {
         for key in sibling.runs_of_shards(|number| numbers.contains(&number)) {
             consider((key, &sibling.variables), Status::Missing, None, None);
         }
@@ -212,7 +212,11 @@ fn find_missing_shards<'r, T, K: Ord>(
     let mut groups = BTreeMap::new();
     for sibling in present {
         let (key, Shard { number, count }) = identify(sibling);
-        let all = || MissingShards { sibling, shard_count: count, numbers: (1..=count).collect() };
+        let all = || MissingShards {
+            present_shard: sibling,
+            shard_count: count,
+            numbers: (1..=count).collect(),
+        };
         groups.entry((key, count)).or_insert_with(all).numbers.remove(&number);
     }
     groups.into_values().filter(|group| !group.numbers.is_empty()).collect()

@@ -18,7 +18,7 @@ pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report)
     let mut missing =
         missing_failures(record.calls.iter().flat_map(|call| &call.runs).chain(explored));
     // An invocation that ran all its runs must show each failure itself, even if another one in `record` did.
-    for invocation in record.calls.iter().filter(|call| is_whole_job(call)) {
+    for invocation in record.calls.iter().filter(|call| is_complete_and_unsharded(call)) {
         missing.extend(missing_failures(invocation.runs.iter()));
     }
     let has_passed_all_runs = report.shard.is_none()
@@ -38,7 +38,7 @@ pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report)
 }
 
 /// Whether `invocation` is not a shard, ran to completion, and had only successful runs.
-fn is_whole_job(invocation: &Invocation) -> bool {
+fn is_complete_and_unsharded(invocation: &Invocation) -> bool {
     invocation.shard() == Shard::UNSHARDED
         && invocation.ending == InvocationEnd::Complete
         && invocation.runs.iter().all(|run| run.status.is_success())

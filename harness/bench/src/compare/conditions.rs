@@ -30,7 +30,7 @@ pub struct RunConditions {
     network_mode: Option<String>,
     /// Why the run failed, as a clause for a message. `None` if it did not fail.
     pub(crate) failure: Option<String>,
-    is_generator_busy: bool,
+    is_generator_saturated: bool,
     /// For each step, its name and the fraction of operations that failed or were *shed* (never sent, for overload).
     error_rates: Vec<(String, f64)>,
     undecided: Vec<Undecided>,
@@ -69,7 +69,7 @@ impl RunConditions {
         RunConditions {
             network_mode: Some(network_mode(&bench.run)),
             failure: bench.ruling.is_violated.then(|| format!("a benchmark failed ({failed})")),
-            is_generator_busy: bench.steps.iter().any(Step::is_generator_busy),
+            is_generator_saturated: bench.steps.iter().any(Step::is_generator_busy),
             error_rates: bench.steps.iter().map(error_rates).collect(),
             undecided: bench.ruling.undecided.clone(),
             waived: bench.ruling.waived.clone(),
@@ -88,7 +88,7 @@ impl RunConditions {
         let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unexpected);
         // Gaps matter only if they made the run unknown. For an invalid run, the comparison reports the violation.
         undecided.retain(|_| summary.conclusion() == Verdict::Unknown);
-        undecided.extend(late_workload(summary));
+        undecided.extend(late_workload_gap(summary));
         undecided.extend(suite.is_none().then(|| {
             Reason::OtherLoad.because("its plan cannot be read, so its load is not known")
         }));
@@ -195,7 +195,7 @@ fn gaps_of_side(side: &[RunConditions], name: &str) -> Vec<Undecided> {
         let (affected, all) = (side.iter().filter(has_gap).count(), side.len());
         gap.clone().preceded_by(&format!("in {affected} of {all} {name} runs, "))
     });
-    let is_limited = side.iter().filter(|it| it.is_generator_busy).count() * 2 > side.len();
+    let is_limited = side.iter().filter(|it| it.is_generator_saturated).count() * 2 > side.len();
     let detail = format!(
         "the generator was short of CPU time, so the {name} runs do not measure the server"
     );
@@ -203,7 +203,7 @@ fn gaps_of_side(side: &[RunConditions], name: &str) -> Vec<Undecided> {
 }
 
 /// Returns a gap if a workload with a fixed rate sent over a third of its operations behind schedule.
-fn late_workload(summary: &Summary) -> Option<Undecided> {
+fn late_workload_gap(summary: &Summary) -> Option<Undecided> {
     summary.workloads.iter().find_map(|(name, workload)| {
         let load = workload.load.filter(|it| it.late * 3 > it.due)?;
         let detail = format!("{name} sent {} of {} operations late", load.late, load.due);

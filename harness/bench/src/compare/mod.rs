@@ -24,7 +24,7 @@ use statrs::distribution::{DiscreteCDF, Hypergeometric};
 pub use self::alternating::AlternatingRuns;
 pub use self::conditions::{RunConditions, flatten};
 pub(crate) use self::figure::{ComparedMetric, Statistic};
-pub use self::ratio::{FEWEST_RUNS, Ratio};
+pub use self::ratio::{RUNS_PER_SIDE_MIN, Ratio};
 pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide};
 

@@ -11,7 +11,7 @@ const NEGLIGIBLE: f64 = 0.01;
 /// A floor for the relative standard error, which would be zero if rounded values happened to be equal.
 const STANDARD_ERROR_MIN: f64 = 0.002;
 /// With fewer runs on a side, the interval is too wide to say anything.
-pub const FEWEST_RUNS: usize = 3;
+pub const RUNS_PER_SIDE_MIN: usize = 3;
 
 /// The value after divided by the value before, and the confidence interval of that ratio.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -40,7 +40,7 @@ impl Ratio {
         let differences = before.iter().zip(after).map(|(before, after)| (after / before).ln());
         let Moments { mean, variance, count } =
             Moments::from_samples(&differences.collect::<Vec<_>>())?;
-        Some(Ratio::around(mean, variance.sqrt(), count - 1.0, confidence))
+        Some(Ratio::from_log_mean(mean, variance.sqrt(), count - 1.0, confidence))
     }
 
     /// Returns the ratio of two sides that were measured independently. `None` with fewer than three runs on a side.
@@ -55,7 +55,7 @@ impl Ratio {
         let degrees = variance.powi(2) / (welch_term(&before) + welch_term(&after));
         // If neither side varies, the formula for the degrees of freedom gives 0 / 0, so fall back to 1.
         let degrees = if degrees.is_finite() { degrees } else { 1.0 };
-        Some(Ratio::around(after.mean - before.mean, variance.sqrt(), degrees, confidence))
+        Some(Ratio::from_log_mean(after.mean - before.mean, variance.sqrt(), degrees, confidence))
     }
 
     /// Whether the whole interval is above 1, and the estimate exceeds 1 by more than `NEGLIGIBLE`.
@@ -68,7 +68,7 @@ impl Ratio {
         self.high < 1.0 && self.value < 1.0 - NEGLIGIBLE
     }
 
-    fn around(mean: f64, standard_error: f64, degrees: f64, confidence: f64) -> Ratio {
+    fn from_log_mean(mean: f64, standard_error: f64, degrees: f64, confidence: f64) -> Ratio {
         let half_width = quantile(degrees, confidence) * standard_error.max(STANDARD_ERROR_MIN);
         Ratio { value: mean.exp(), low: (mean - half_width).exp(), high: (mean + half_width).exp() }
     }
@@ -83,7 +83,7 @@ pub(super) fn quantile(degrees: f64, confidence: f64) -> f64 {
 impl Moments {
     fn from_samples(values: &[f64]) -> Option<Moments> {
         let count = values.len() as f64;
-        if values.len() < FEWEST_RUNS {
+        if values.len() < RUNS_PER_SIDE_MIN {
             return None;
         }
         let mean = values.iter().sum::<f64>() / count;

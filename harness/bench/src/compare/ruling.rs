@@ -12,7 +12,7 @@ use super::{
 /// A latency or throughput ratio (after / before) beyond these limits is a gap even if it is not significant.
 const LATENCY_RATIO_MAX: f64 = 3.0;
 const RATE_RATIO_MIN: f64 = 2.0 / 3.0;
-const NAMES_MAX: usize = 6;
+const LISTED_METRICS_MAX: usize = 6;
 
 impl MetricChange {
     /// Whether the estimated ratio is so bad that it must not be reported as "no difference", however uncertain it is.
@@ -40,11 +40,16 @@ impl Comparison {
             Err(gap) => gap,
         }));
         // Compare again without the time by which the load generator sent requests late. The outcome must be the same.
-        let undelayed =
-            Comparison::with_alpha(&before.undelayed(), &after.undelayed(), are_paired, ALPHA);
+        let undelayed = Comparison::with_alpha(
+            &before.without_generator_delay(),
+            &after.without_generator_delay(),
+            are_paired,
+            ALPHA,
+        );
         if comparison.is_slower() != undelayed.is_slower() {
             let both = [&comparison, &undelayed].into_iter();
-            let worse = names(both.flat_map(|it| it.metrics_with_change(Difference::Worse)));
+            let worse =
+                list_metric_names(both.flat_map(|it| it.metrics_with_change(Difference::Worse)));
             let detail = format!("the generator's delays decide whether these are worse: {worse}");
             gaps.push(Reason::LateGenerator.because(detail));
         }
@@ -68,8 +73,8 @@ impl Comparison {
 
     /// Returns the verdict. A slowdown is no violation if an unwaived gap, such as another machine, could explain it.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
-        let undecided = self.gaps.iter().cloned().chain(self.unclear()).map(Gap::from);
-        let gaps = undecided.chain(self.omissions().map(Gap::scope)).collect_vec();
+        let undecided = self.gaps.iter().cloned().chain(self.inconclusive_gaps()).map(Gap::from);
+        let gaps = undecided.chain(self.describe_uncompared().map(Gap::scope)).collect_vec();
         let is_slower = self.is_slower()
             && !conditions::are_incomparable(&Ruling::of(false, gaps.clone(), waivers).undecided);
         let is_violated = is_slower
@@ -92,11 +97,11 @@ impl Comparison {
     }
 
     /// Returns one gap for the properties and one for the metrics that look worse, but not significantly so.
-    fn unclear(&self) -> impl Iterator<Item = Undecided> {
+    fn inconclusive_gaps(&self) -> impl Iterator<Item = Undecided> {
         let properties =
             self.properties.iter().filter(|property| property.change == Difference::Unclear);
         let properties = properties.map(|property| &property.name).join(", ");
-        let metrics = names(self.metrics_with_change(Difference::Unclear));
+        let metrics = list_metric_names(self.metrics_with_change(Difference::Unclear));
         let details = [
             ("violated more often, which may be chance", properties),
             ("much worse, but the runs vary too much", metrics),
@@ -105,9 +110,10 @@ impl Comparison {
         details.map(|(problem, names)| Reason::Inconclusive.because(format!("{names}: {problem}")))
     }
 
-    fn omissions(&self) -> impl Iterator<Item = String> {
+    fn describe_uncompared(&self) -> impl Iterator<Item = String> {
         let has_gap = self.gaps.iter().any(|gap| gap.reason == Reason::TooFewRuns);
-        let (cells, missing) = (self.unmatched_cells, names(self.missing_metrics.iter()));
+        let (cells, missing) =
+            (self.unmatched_cells, list_metric_names(self.missing_metrics.iter()));
         let omissions = [
             (self.lacks_runs() && !has_gap).then(|| "speed, which needs at least three runs on each side".to_owned()),
             (!missing.is_empty()).then(|| format!("figures that some run lacks: {missing}. A p99 needs 1,000 operations in each run")),
@@ -118,9 +124,9 @@ impl Comparison {
     }
 }
 
-fn names<'f>(metrics: impl Iterator<Item = &'f ComparedMetric>) -> String {
+fn list_metric_names<'f>(metrics: impl Iterator<Item = &'f ComparedMetric>) -> String {
     let mut names = metrics.map(|metric| format!("{} {}", metric.subject, metric.statistic));
-    let shown = names.by_ref().take(NAMES_MAX).join(", ");
+    let shown = names.by_ref().take(LISTED_METRICS_MAX).join(", ");
     match names.count() {
         0 => shown,
         more => format!("{shown} and {more} more"),

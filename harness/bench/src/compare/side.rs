@@ -18,7 +18,7 @@ use super::conditions::RunConditions;
 use super::figure::{ComparedMetric, GeneratorDelay, bench_metrics, is_open_loop, run_metrics};
 
 /// How many directory levels are searched for runs. The deepest layout is `runs/compare/TIME/before/0001/SUITE/RUN`.
-const DEPTH: usize = 6;
+const SEARCH_DEPTH_MAX: usize = 6;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ComparedRun {
@@ -29,7 +29,7 @@ pub(crate) struct ComparedRun {
     pub(crate) is_unknown: bool,
     pub(crate) metrics: BTreeMap<ComparedMetric, f64>,
     /// The metrics after subtracting the time for which the load generator itself was behind its schedule.
-    pub(crate) undelayed: BTreeMap<ComparedMetric, f64>,
+    pub(crate) undelayed_metrics: BTreeMap<ComparedMetric, f64>,
     pub(crate) conditions: RunConditions,
     /// The name of each workload, and whether it sent operations on a schedule (an open loop).
     pub(crate) workloads: BTreeMap<String, bool>,
@@ -112,9 +112,11 @@ impl ComparisonSide {
         self.runs.iter().map(|run| run.conditions.clone()).collect()
     }
 
-    pub(super) fn undelayed(&self) -> ComparisonSide {
-        let undelayed =
-            |run: &ComparedRun| ComparedRun { metrics: run.undelayed.clone(), ..run.clone() };
+    pub(super) fn without_generator_delay(&self) -> ComparisonSide {
+        let undelayed = |run: &ComparedRun| ComparedRun {
+            metrics: run.undelayed_metrics.clone(),
+            ..run.clone()
+        };
         ComparisonSide { runs: self.runs.iter().map(undelayed).collect() }
     }
 
@@ -145,7 +147,7 @@ pub fn read_rounds(path: &Path) -> Result<Vec<BenchRound>> {
 fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
     let root = path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
     // Links such as `latest` are not followed.
-    let walk = WalkDir::new(&root).max_depth(DEPTH).sort_by_file_name();
+    let walk = WalkDir::new(&root).max_depth(SEARCH_DEPTH_MAX).sort_by_file_name();
     let mut walk = walk.into_iter().filter_entry(|entry| entry.file_type().is_dir());
     let mut directories = Vec::new();
     while let Some(entry) = walk.next() {
@@ -173,7 +175,7 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
         is_unknown: summary.verdict == Verdict::Unknown,
         violated: violated_properties(&findings),
         metrics: run_metrics(&summary, GeneratorDelay::Included),
-        undelayed: run_metrics(&summary, GeneratorDelay::Removed),
+        undelayed_metrics: run_metrics(&summary, GeneratorDelay::Removed),
         conditions: RunConditions::from_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
         workloads,
     };
@@ -189,7 +191,7 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
         violated: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
         is_unknown: bench.ruling.verdict() == Verdict::Unknown,
         metrics: bench_metrics(&bench.steps, GeneratorDelay::Included),
-        undelayed: bench_metrics(&bench.steps, GeneratorDelay::Removed),
+        undelayed_metrics: bench_metrics(&bench.steps, GeneratorDelay::Removed),
         conditions,
         workloads: [("a benchmark".to_owned(), true)].into(),
     };

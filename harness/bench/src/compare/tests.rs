@@ -94,7 +94,7 @@ fn side([measured, undelayed]: [f64; 2]) -> ComparisonSide {
     };
     let run = |factor| ComparedRun {
         metrics: median(measured * factor),
-        undelayed: median(undelayed * factor),
+        undelayed_metrics: median(undelayed * factor),
         ..ComparedRun::default()
     };
     ComparisonSide { runs: [1.0, 1.01, 1.02].map(run).into() }

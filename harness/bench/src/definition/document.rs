@@ -148,7 +148,8 @@ impl Document {
     }
 
     fn default_duration(&self, spike: Option<Spike>) -> Duration {
-        let for_faults = self.phases.as_ref().map_or(faults::DURATION, faults::working_time);
+        let for_faults =
+            self.phases.as_ref().map_or(faults::DEFAULT_DURATION, faults::working_time);
         let for_faults = (!self.faults.is_empty()).then_some(for_faults);
         let for_spike =
             spike.map(|spike| spike.span().end.saturating_add(Spike::AFTER).min(DURATION_MAX));

@@ -13,7 +13,7 @@ use plan::suite::{Phases, ValidationError, yaml_path};
 use super::Benchmark;
 
 /// The measured time of a step with faults, unless the benchmark file has `phases` or a `duration`.
-pub(super) const DURATION: Duration = Duration::from_secs(20);
+pub(super) const DEFAULT_DURATION: Duration = Duration::from_secs(20);
 
 /// Returns the total length of the phases in which clients send requests.
 pub(super) fn working_time(phases: &Phases) -> Duration {

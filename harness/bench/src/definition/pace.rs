@@ -12,7 +12,7 @@ const RATE_MAX: u32 = OPEN_LOOP_RATE_MAX as u32;
 const FIRST_RATE: u32 = 1000;
 const RAMP_RATE_MIN: u32 = 30;
 /// A ramp ends when the rates that passed and failed differ by at most 1/`PRECISION` of the higher one.
-const PRECISION: u32 = 8;
+const PRECISION_DIVISOR: u32 = 8;
 
 /// An entry of a benchmark's list `rates`, which says how fast to send requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,11 +29,11 @@ pub enum Pace {
 /// rates just below and above the limit are measured again until two steps agree, so one noisy step cannot decide.
 #[derive(Debug, Default)]
 pub struct Ramp {
-    by_rate: BTreeMap<u32, Votes>,
+    by_rate: BTreeMap<u32, StepResults>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Votes {
+struct StepResults {
     passed: u8,
     failed: u8,
 }
@@ -50,7 +50,9 @@ impl Ramp {
             (None, None) => Some(FIRST_RATE),
             (Some(low), None) => (low < RATE_MAX).then(|| RATE_MAX.min(low * 2)),
             (None, Some(high)) => Some(high / 2).filter(|rate| *rate >= RAMP_RATE_MIN),
-            (Some(low), Some(high)) => (high - low > high / PRECISION).then(|| low.midpoint(high)),
+            (Some(low), Some(high)) => {
+                (high - low > high / PRECISION_DIVISOR).then(|| low.midpoint(high))
+            }
         };
         let ran_once = |rate: &u32| self.by_rate[rate].passed + self.by_rate[rate].failed == 1;
         untried.or_else(|| [failed, passed].into_iter().flatten().find(ran_once))

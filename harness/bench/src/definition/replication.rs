@@ -49,13 +49,13 @@ impl Replication {
         }
         cluster.nodes = cluster.nodes.max(self.n.unwrap_or(0));
         let keyspace = cluster.keyspaces.entry(name.to_owned()).or_default();
-        *keyspace = self.overriding(keyspace);
+        *keyspace = self.applied_to(keyspace);
         let settings = keyspace.to_string();
         validate_cluster(suite)
             .map_err(|error| anyhow!("cannot benchmark {settings}: {}", error.message))
     }
 
-    fn overriding(&self, original: &Keyspace) -> Keyspace {
+    fn applied_to(&self, original: &Keyspace) -> Keyspace {
         let policy = self.policy.unwrap_or(original.policy);
         let majority = self.n.map(|n| Level::Count(n / 2 + 1));
         Keyspace {

@@ -13,7 +13,7 @@ use results::Percentile;
 use results::bench::{Check, Disturbance, Period, Recording, Sample, Step};
 
 /// The fraction by which throughput may miss its limit, because queueing varies a little even if a server keeps up.
-const TOLERANCE: f64 = 0.005;
+const THROUGHPUT_TOLERANCE: f64 = 0.005;
 
 /// A limit for one metric of a step, or of one of its periods.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -210,7 +210,7 @@ fn throughput(rate: Option<f64>, minimum: u32) -> LimitResult {
         let detail = "the period is empty, so it has no throughput";
         return (Err(Reason::TooFewOperations), detail.to_owned());
     };
-    let is_met = rate >= f64::from(minimum) * (1.0 - TOLERANCE);
+    let is_met = rate >= f64::from(minimum) * (1.0 - THROUGHPUT_TOLERANCE);
     (Ok(is_met), format!("throughput is {rate:.0}/s; the minimum is {minimum}/s, within 0.5%"))
 }
 

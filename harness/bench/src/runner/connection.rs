@@ -18,9 +18,9 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 /// heals, a new attempt succeeds at once, whereas an old one waits for TCP to retransmit its SYN.
 const RECONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// After this much idle time, a connection is checked before use, because its server may have closed it.
-const IDLE_MIN: Duration = Duration::from_millis(10);
+const RECHECK_AFTER_IDLE: Duration = Duration::from_millis(10);
 /// A node counts as unreachable once attempts to connect to it have failed for this long.
-const UNREACHABLE_MIN: Duration = Duration::from_millis(500);
+const UNREACHABLE_AFTER: Duration = Duration::from_millis(500);
 
 /// Supplies operations to connections, and receives their results. An operation is *due* at its scheduled send time.
 pub(super) trait OperationSource {
@@ -176,14 +176,16 @@ impl Connection {
             self.replace_if_closed(context, now);
         }
         self.reconnect(context, now);
-        if matches!(self.state, State::Connecting { since, .. } if now - since > UNREACHABLE_MIN) {
+        if matches!(self.state, State::Connecting { since, .. } if now - since > UNREACHABLE_AFTER)
+        {
             source.record_unreachable(self.node, now);
         }
     }
 
     #[inline]
     fn has_idled(&self, now: Instant) -> bool {
-        self.is_idle() && self.free.last().is_some_and(|(_, since)| now >= *since + IDLE_MIN)
+        self.is_idle()
+            && self.free.last().is_some_and(|(_, since)| now >= *since + RECHECK_AFTER_IDLE)
     }
 
     /// Connects again at once if the server has closed this idle connection, as a pool of connections would.

@@ -51,9 +51,9 @@ pub(super) struct NemesisChannels {
     pub(super) events: mpsc::UnboundedReceiver<FaultEvent>,
 }
 
-struct Forwarder(mpsc::UnboundedSender<FaultEvent>);
+struct FaultEventForwarder(mpsc::UnboundedSender<FaultEvent>);
 
-impl Observer for Forwarder {
+impl Observer for FaultEventForwarder {
     fn observe(&mut self, event: &Event) {
         let at = Instant::now();
         // Skip a scenario (a scripted sequence of faults), because each of its faults has events of its own.
@@ -106,8 +106,8 @@ impl FaultRun<'_> {
         let clock = RunClock::start();
         journal.record_origin(clock.started_at().into_std(), clock.wall_start);
         let recorder = Recorder::create(&directory.history(), clock)?;
-        let forwarder = Arc::new(Mutex::new(Forwarder(sender)));
-        recorder.add_observer(Arc::<Mutex<Forwarder>>::downgrade(&forwarder));
+        let forwarder = Arc::new(Mutex::new(FaultEventForwarder(sender)));
+        recorder.add_observer(Arc::<Mutex<FaultEventForwarder>>::downgrade(&forwarder));
         let progress = ProgressDisplay::new(plan.faults.len());
         progress.set_hidden(true);
         let availability = AvailabilityTracker::new(&clients.workloads);

@@ -27,7 +27,7 @@ pub(super) const TICK: Duration = Duration::from_millis(10);
 pub(super) struct Generator {
     connections: Vec<Connection>,
     /// The connection at which the next turn starts, so that operations are spread round-robin.
-    first: usize,
+    first_connection: usize,
     records: Records,
     timer: PreciseTimer,
     next_tick: Instant,
@@ -51,7 +51,7 @@ impl Generator {
         let values = seed.stream("bench/values");
         Ok(Generator {
             connections: try_join_all(opened).await?,
-            first: 0,
+            first_connection: 0,
             records: Records::new(&benchmark.keyspace, benchmark.value_bytes, values),
             timer: PreciseTimer::new().context("failed to create a timer")?,
             next_tick: Instant::now(),
@@ -82,7 +82,7 @@ impl Generator {
         source: &mut impl OperationSource,
     ) -> Poll<io::Result<()>> {
         let mut now = Instant::now();
-        let (first, count) = (self.first, self.connections.len());
+        let (first, count) = (self.first_connection, self.connections.len());
         for index in (first..count).chain(0..first) {
             if self.connections[index].receive_and_send(
                 context,
@@ -90,7 +90,7 @@ impl Generator {
                 &mut self.records,
                 &mut now,
             ) {
-                self.first = (index + 1) % count;
+                self.first_connection = (index + 1) % count;
             }
         }
         if now >= self.next_tick {

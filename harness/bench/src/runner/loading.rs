@@ -9,8 +9,8 @@ use workloads::bench::{Operations, Response};
 use super::connection::{InFlight, OperationSource};
 
 /// Loading fails if no record is stored for this many request timeouts.
-const TIMEOUTS_MAX: u32 = 3;
-const REPORT_EVERY: Duration = Duration::from_secs(5);
+const STALL_TIMEOUTS_MAX: u32 = 3;
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Hands the initial writes to the benchmark's connections, and prints progress through `report`.
 pub(super) struct Loading<'o> {
@@ -29,7 +29,7 @@ impl Loading<'_> {
         report: fn(&str),
     ) -> Loading<'_> {
         let now = Instant::now();
-        let stall_limit = request_timeout.max(Duration::from_secs(1)) * TIMEOUTS_MAX;
+        let stall_limit = request_timeout.max(Duration::from_secs(1)) * STALL_TIMEOUTS_MAX;
         let last_error = "no connection".to_owned();
         Loading { operations, stall_limit, last_stored: now, last_error, report, next_report: now }
     }
@@ -60,7 +60,7 @@ impl OperationSource for Loading<'_> {
 
     fn tick(&mut self, now: Instant) {
         if now >= self.next_report {
-            self.next_report = now + REPORT_EVERY;
+            self.next_report = now + PROGRESS_INTERVAL;
             (self.report)(&format!("load    {} records to go", self.operations.unloaded()));
         }
     }

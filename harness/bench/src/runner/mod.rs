@@ -49,8 +49,8 @@ use crate::definition::{Benchmark, Pace, Ramp};
 /// How long a server may take to accept a connection before the measurement.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 /// A node that stopped answering in a step gets test requests afterwards, for this many request timeouts at most.
-const PROBING_TIMEOUTS: u32 = 5;
-const PROBING_MAX: Duration = Duration::from_secs(30);
+const STALL_PROBE_TIMEOUTS: u32 = 5;
+const STALL_PROBE_DURATION_MAX: Duration = Duration::from_secs(30);
 
 /// A benchmark that is about to run.
 pub struct BenchSession {
@@ -61,7 +61,7 @@ pub struct BenchSession {
     /// The random seed from which the operations, their values and their start times are drawn.
     pub seed: Seed,
     /// The zero point of the timestamps in the latency log.
-    pub origin: Instant,
+    pub latency_log_start: Instant,
     /// Prints one line of progress for the user.
     pub show_progress: fn(&str),
     /// Receives the measurements of each step as soon as it ends, so that a signal or a failure loses none.
@@ -222,7 +222,7 @@ impl BenchSession {
     }
 
     fn probing_limit(&self) -> Duration {
-        PROBING_MAX.min(self.benchmark.timeout * PROBING_TIMEOUTS)
+        STALL_PROBE_DURATION_MAX.min(self.benchmark.timeout * STALL_PROBE_TIMEOUTS)
     }
 
     /// Returns the steps at the highest rate that passed (or else the lowest tried), and at the lowest that failed.

@@ -88,7 +88,7 @@ impl PeriodTracker {
         }
     }
 
-    pub(super) fn generator_busy(&self) -> f64 {
+    pub(super) fn generator_utilization_in_spike(&self) -> f64 {
         if let SpikeState::Over(busy) = self.spike { busy } else { 0.0 }
     }
 }

@@ -31,7 +31,7 @@ pub(super) struct Stalls {
     backlogs: BTreeMap<Option<Lane>, Backlog>,
     estimates: Estimates,
     /// The estimates that [`Stalls::take_estimated`] has not returned yet, each with its operations' scheduled start.
-    estimated: Vec<(Instant, Outcome)>,
+    new_estimates: Vec<(Instant, Outcome)>,
 }
 
 #[derive(Default)]
@@ -59,7 +59,7 @@ impl Lane {
 impl Stalls {
     pub(super) fn new(start: Instant) -> Stalls {
         let (backlogs, estimates, estimated) = Default::default();
-        Stalls { start, backlogs, estimates, estimated }
+        Stalls { start, backlogs, estimates, new_estimates: estimated }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -88,7 +88,7 @@ impl Stalls {
     }
 
     pub(super) fn take_estimated(&mut self) -> Vec<(Instant, Outcome)> {
-        std::mem::take(&mut self.estimated)
+        std::mem::take(&mut self.new_estimates)
     }
 
     /// Returns all estimates. Those of operations that still wait are lower bounds.
@@ -106,7 +106,7 @@ impl Stalls {
         for ((_, histogram), group) in backlog.groups {
             let due = self.start + group.scheduled_at;
             self.estimates.record(histogram, now - due, group.count);
-            self.estimated.push((due, Outcome::Estimated(now - due, group.count)));
+            self.new_estimates.push((due, Outcome::Estimated(now - due, group.count)));
         }
     }
 

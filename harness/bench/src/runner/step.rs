@@ -35,7 +35,7 @@ const INTERVALS_MAX: u64 = 60;
 /// answered over `SILENT_OPERATIONS_MAX` operations per node. So a low rate or a cluster-wide stall blames no node.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 const SILENT_OPERATIONS_MAX: u64 = 10;
-const REPORT_EVERY: Duration = Duration::from_secs(10);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(super) struct Measurement<'s> {
     session: &'s BenchSession,
@@ -52,7 +52,7 @@ pub(super) struct Measurement<'s> {
     pub(super) stalls: Stalls,
     /// For each node, when it last answered, and how many operations the whole cluster had answered by then.
     last_answers: Vec<(Instant, u64)>,
-    queue: QueueGrowth,
+    queue_growth: QueueGrowth,
     delays: GeneratorDelays,
     periods: Option<PeriodTracker>,
 }
@@ -68,7 +68,8 @@ impl<'s> Measurement<'s> {
     ) -> Measurement<'s> {
         let Benchmark { warm_up, duration, arrivals, spike, .. } = session.benchmark;
         let interval_count = duration.as_secs().clamp(1, INTERVALS_MAX) as u32;
-        let (interval, first) = (duration / interval_count, session.origin.elapsed() + warm_up);
+        let (interval, first) =
+            (duration / interval_count, session.latency_log_start.elapsed() + warm_up);
         let intervals = (0..interval_count).map(|index| Interval {
             span: first + interval * index..first + interval * (index + 1),
             latencies: vec![Latencies::default(); Kind::SUPPORTED.len()],
@@ -93,10 +94,10 @@ impl<'s> Measurement<'s> {
             }),
             interval,
             cpu_time_at_start: thread_cpu_time(),
-            next_report: start + REPORT_EVERY,
+            next_report: start + PROGRESS_INTERVAL,
             stalls: Stalls::new(start),
             last_answers: vec![(start + warm_up, 0); nodes.len()],
-            queue: QueueGrowth::new(duration),
+            queue_growth: QueueGrowth::new(duration),
             delays: GeneratorDelays::new(start, measured, session.benchmark.timeout),
             periods,
             recording: Recording {
@@ -115,7 +116,8 @@ impl<'s> Measurement<'s> {
     /// Records the load generator's CPU utilization. Called when the last operation has ended.
     pub(super) fn stop(&mut self) {
         let busy = thread_cpu_time().saturating_sub(self.cpu_time_at_start);
-        let spike_busy = self.periods.as_ref().map_or(0.0, PeriodTracker::generator_busy);
+        let spike_busy =
+            self.periods.as_ref().map_or(0.0, PeriodTracker::generator_utilization_in_spike);
         self.recording.generator_busy = busy.div_duration_f64(self.start.elapsed()).max(spike_busy);
     }
 
@@ -126,7 +128,7 @@ impl<'s> Measurement<'s> {
         self.update_periods(now);
         // A closed loop has no queue.
         if self.schedule.is_some() {
-            self.recording.queue_growth = self.queue.mean();
+            self.recording.queue_growth = self.queue_growth.mean();
         }
         Recording { timeline: self.periods.map(|tracker| tracker.timeline), ..self.recording }
     }
@@ -245,7 +247,7 @@ impl OperationSource for Measurement<'_> {
         let latency = now - in_flight.scheduled_at;
         let period = self.add_to_period(in_flight.scheduled_at, Outcome::Answered(latency), now);
         self.record_connection_freed(in_flight.node, period);
-        self.queue.record(
+        self.queue_growth.record(
             in_flight.operation.kind,
             in_flight.scheduled_at - self.measured.start,
             latency,
@@ -287,7 +289,7 @@ impl OperationSource for Measurement<'_> {
             }
         }
         if now >= self.next_report {
-            self.next_report = now + REPORT_EVERY;
+            self.next_report = now + PROGRESS_INTERVAL;
             let (answered, left) = (self.recording.completed, (self.measured.end - now).as_secs());
             let line = format!("        {answered} operations answered, {left} s to go");
             (self.session.show_progress)(&line);

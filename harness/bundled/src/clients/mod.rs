@@ -39,7 +39,7 @@ impl Driver for StoreDriver {
         let options = operations.options;
         match operations.datatype {
             Datatype::Set => {
-                Arc::new(RespConnector(set::SetMapping { options, written: BTreeMap::new() }))
+                Arc::new(RespConnector(set::SetMapping { options, last_writes: BTreeMap::new() }))
             }
             Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterMapping)),
             _ if operations.functions.iter().any(is_pipeline) => {

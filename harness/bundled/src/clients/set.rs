@@ -22,7 +22,7 @@ use super::mapping::{
 
 /// In every `Adds` mode, an add reads first if its element is a multiple of this, so that siblings do not pile up.
 const MERGE_EVERY: i64 = 8;
-const REMEMBERED_MAX: usize = 1000;
+const REMEMBERED_KEYS_MAX: usize = 1000;
 
 #[derive(Clone)]
 pub(super) struct SetMapping {
@@ -30,7 +30,7 @@ pub(super) struct SetMapping {
     /// last write (`Chained`), or nowhere (`Blind`), in which case each add creates a new sibling.
     pub(super) options: ClientOptions,
     /// With `Adds::Chained`, the context and elements of each key's last write, which the next add uses without a read.
-    pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
+    pub(super) last_writes: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
 }
 
 impl RespMapping for SetMapping {
@@ -67,7 +67,7 @@ impl SetMapping {
         key: &str,
         element: i64,
     ) -> Result<(), FailedStep> {
-        let (adds, last_write) = (self.options.adds, self.written.remove(key));
+        let (adds, last_write) = (self.options.adds, self.last_writes.remove(key));
         let (context, mut set) = if adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
             let (context, siblings) = read_siblings(connection, key).await?;
             (context, union_of_siblings(&siblings))
@@ -79,10 +79,10 @@ impl SetMapping {
         let request = [b"KV.PUT", key.as_bytes(), text.as_bytes()];
         let new_context = write_with_context(connection, &request, &context).await?;
         if adds == Adds::Chained {
-            if self.written.len() >= REMEMBERED_MAX {
-                self.written.clear();
+            if self.last_writes.len() >= REMEMBERED_KEYS_MAX {
+                self.last_writes.clear();
             }
-            self.written.insert(key.to_owned(), (new_context, set));
+            self.last_writes.insert(key.to_owned(), (new_context, set));
         }
         Ok(())
     }

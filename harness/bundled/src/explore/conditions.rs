@@ -14,7 +14,7 @@ const NO_CONDITION_WEIGHT: usize = 5;
 
 /// Randomly adds conditions to `suite`, except kinds of fault that it already has. `victim` is the node whose clock may
 /// be skewed. `choices` draws the random choices, and records each with a name and a label for the report.
-pub(super) fn add(
+pub(super) fn add_background_conditions(
     suite: &mut Suite,
     victim: &str,
     is_allowed: impl Fn(&FaultSpec) -> bool,

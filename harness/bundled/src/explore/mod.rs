@@ -143,7 +143,7 @@ fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices:
         suite.phases.faults = Duration::from_secs(seconds);
         faults::add(suite, candidates, choices);
     }
-    conditions::add(suite, &victim, is_allowed, choices);
+    conditions::add_background_conditions(suite, &victim, is_allowed, choices);
 }
 
 /// Returns the built-in scenarios that a correct store survives, provided that the run has no other faults.

@@ -113,7 +113,7 @@ impl Fault for CrashAt {
         let victims = spec.common().choose_nodes(cx, rng).into_iter();
         let crash = |node| {
             let point = *spec.points.choose(rng)?;
-            Some(cx.for_whole_period(Crash { node, point, power_loss }))
+            Some(cx.for_whole_window(Crash { node, point, power_loss }))
         };
         victims.filter_map(crash).collect()
     }

@@ -63,7 +63,7 @@ impl Fault for SwapDisks {
         nodes.retain(|node| !pair.contains(node));
         pair.extend(CommonOptions { nodes, ..spec.common() }.choose_nodes(cx, rng));
         pair.sort_unstable();
-        if pair.len() == 2 { vec![cx.for_whole_period(pair)] } else { Vec::new() }
+        if pair.len() == 2 { vec![cx.for_whole_window(pair)] } else { Vec::new() }
     }
 
     fn nemesis(nodes: Vec<String>) -> SwapDisks {

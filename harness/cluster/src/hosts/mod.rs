@@ -101,7 +101,7 @@ impl Hosts {
     }
 
     /// Returns the number of packets dropped since the start, for each pair `(from, to)`.
-    pub(super) fn dropped(&self) -> Result<BTreeMap<(String, String), u64>> {
+    pub(super) fn dropped_packets(&self) -> Result<BTreeMap<(String, String), u64>> {
         let counts: Vec<BTreeMap<Ipv4Addr, u64>> = self.call_all(|_| FirewallCall::Dropped)?;
         let pairs = self.by_node.keys().zip(&counts).cartesian_product(self.by_node.keys());
         let counted = pairs.filter_map(|((to, counts), from)| {

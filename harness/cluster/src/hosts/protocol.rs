@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use crate::instance::{MachineRequest, NodeSetup, ProcessCommand};
 
-pub(super) const READY: &str = "schism: ready";
+pub(super) const AGENT_READY_LINE: &str = "schism: ready";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToAgent {

@@ -26,7 +26,7 @@ use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::time::timeout;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::protocol::READY;
+use super::protocol::AGENT_READY_LINE;
 
 const UPLOAD_REQUEST: &str = "schism: send the program";
 /// How long a host may take to print its next line, or to accept the next chunk of the binary.
@@ -88,7 +88,7 @@ impl Transport {
             }
             // Match only the line's end, because the login shell's startup files may print text without a line break.
             let ends_with_marker = |text: &str| line.trim_ascii_end().ends_with(text.as_bytes());
-            if ends_with_marker(READY) {
+            if ends_with_marker(AGENT_READY_LINE) {
                 return Ok(());
             } else if ends_with_marker(UPLOAD_REQUEST) {
                 self.send(bytes).await?;

@@ -36,32 +36,35 @@ impl Instance {
     pub(super) fn handle_clock_request(&mut self, request: &ClockRequest) -> Result<Value> {
         Ok(match request {
             ClockRequest::Add(skew) => {
-                let slot = self.controller()?.add(skew)?;
+                let slot = self.clock_controller()?.add(skew)?;
                 self.copy_skews_to_vdso()?;
                 json!(slot)
             }
             ClockRequest::Remove(slot) => {
-                self.controller()?.remove(*slot)?;
+                self.clock_controller()?.remove(*slot)?;
                 json!(self.copy_skews_to_vdso()?)
             }
             ClockRequest::SkewedReads(slot) => {
-                let via_library = self.controller()?.skewed_reads(*slot)?;
-                json!(self.vdso.as_ref().map(|vdso| via_library + vdso.skewed_reads(*slot)))
+                let via_library = self.clock_controller()?.skewed_reads(*slot)?;
+                json!(self.vdso_clock.as_ref().map(|vdso| via_library + vdso.skewed_reads(*slot)))
             }
             ClockRequest::Patch => json!(self.patch_vdso()),
             ClockRequest::State => {
-                json!(ClockState { slots: self.controller()?.slots()?, true_micros: true_micros() })
+                json!(ClockState {
+                    slots: self.clock_controller()?.slots()?,
+                    true_micros: true_micros()
+                })
             }
         })
     }
 
-    fn controller(&self) -> Result<&ClockController> {
+    fn clock_controller(&self) -> Result<&ClockController> {
         self.clock.as_ref().context("the plan has no clock faults")
     }
 
     fn copy_skews_to_vdso(&mut self) -> Result<()> {
-        let slots = self.controller()?.slots()?;
-        if let Some(vdso) = &mut self.vdso {
+        let slots = self.clock_controller()?.slots()?;
+        if let Some(vdso) = &mut self.vdso_clock {
             vdso.set(&slots);
         }
         // A failure is ignored here, because the clock fault retries with `ClockRequest::Patch` and reports the error.
@@ -70,7 +73,7 @@ impl Instance {
     }
 
     fn patch_vdso(&mut self) -> Option<String> {
-        let vdso = self.vdso.as_mut()?;
+        let vdso = self.vdso_clock.as_mut()?;
         let process = self.process.as_ref().filter(|process| process.exit().is_none())?;
         let mut failure = None;
         for pid in process.processes().ok()? {

@@ -50,7 +50,7 @@ pub struct Instance {
     rootfs: Option<Rootfs>,
     clock: Option<ClockController>,
     /// Skews time by patching the vDSO, for servers that bypass the preloaded clock library, as Go programs do.
-    vdso: Option<VdsoClock>,
+    vdso_clock: Option<VdsoClock>,
     /// The assertions that an external server has reported through the SDK of the Antithesis testing platform.
     assertions: Option<AssertionLog>,
     /// The directory with the control files for disk faults, if the plan has any.

@@ -89,7 +89,7 @@ impl Instance {
             rootfs,
             clock,
             fault_dir,
-            vdso: None,
+            vdso_clock: None,
             assertions: None,
             process: None,
             data,
@@ -173,7 +173,7 @@ impl Instance {
                 rootfs.share_file(clock.path())?;
                 rootfs.share_file(&clock.path().with_extension("so"))?;
             }
-            self.vdso = Some(VdsoClock::new(port));
+            self.vdso_clock = Some(VdsoClock::new(port));
         }
         if records_disk {
             let options = RecorderOptions::new(self.directory.join("disk-faults/recording"));

@@ -20,7 +20,7 @@ pub(crate) struct AfterStart(Arc<Mutex<Progress>>);
 struct Progress {
     /// Counts the node's starts, so that a late result for an earlier process is ignored.
     generation: u64,
-    failures: u32,
+    failed_attempts: u32,
     /// Why the command has not yet succeeded since the node's latest start. `None` once it has.
     error: Option<String>,
 }
@@ -38,10 +38,11 @@ impl AfterStart {
         }
         let generation = self.progress().generation + 1;
         *self.progress() =
-            Progress { generation, failures: 0, error: Some("it still runs".to_owned()) };
+            Progress { generation, failed_attempts: 0, error: Some("it still runs".to_owned()) };
         let shared = self.clone();
         task.spawn(async move {
-            while !shared.finish(generation, node.run(&command, node.timeouts.setup()).await) {
+            while !shared.store_result(generation, node.run(&command, node.timeouts.setup()).await)
+            {
                 sleep(RETRY_PAUSE).await;
             }
         });
@@ -49,21 +50,21 @@ impl AfterStart {
     }
 
     /// Stores the result of an attempt. Returns true if retries should stop, after a success or a node restart.
-    fn finish(&self, generation: u64, result: Result<()>) -> bool {
+    fn store_result(&self, generation: u64, result: Result<()>) -> bool {
         let mut progress = self.progress();
         if progress.generation != generation {
             return true;
         }
-        progress.failures += u32::from(result.is_err());
+        progress.failed_attempts += u32::from(result.is_err());
         progress.error = result.err().map(|error| secrets::mask(&format!("{error:#}")));
         progress.error.is_none()
     }
 
-    pub(super) fn failures(&self) -> u32 {
-        self.progress().failures
+    pub(super) fn failed_attempts(&self) -> u32 {
+        self.progress().failed_attempts
     }
 
-    pub(crate) fn check(&self) -> Result<()> {
+    pub(crate) fn ensure_succeeded(&self) -> Result<()> {
         let Some(error) = self.progress().error.clone() else { return Ok(()) };
         bail!("`after-start` has not succeeded: {error}")
     }

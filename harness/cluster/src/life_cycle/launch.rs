@@ -18,8 +18,8 @@ use crate::instance::LOG;
 use crate::node::Node;
 use crate::{Cluster, READY_CHECK_TIMEOUT};
 
-const PAUSE_MIN: Duration = Duration::from_millis(5);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
+const CHECK_PAUSE_MIN: Duration = Duration::from_millis(5);
+const CHECK_PAUSE_MAX: Duration = Duration::from_millis(500);
 
 /// How far the first start of a node has got. An exit sets it back to `Started`.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
@@ -39,7 +39,7 @@ struct Launcher<'c> {
     dependencies: BTreeMap<String, Dependencies>,
     /// The stages of all nodes except the spares.
     stages: BTreeMap<String, Stage>,
-    set_up_nodes: BTreeSet<String>,
+    nodes_with_finished_setup: BTreeSet<String>,
     timeout: Duration,
     /// The startup deadline. It is reset to `timeout` from now by each first start and setup, but not by a restart.
     deadline: Instant,
@@ -111,7 +111,7 @@ impl Cluster {
 
 /// Sleeps about as long as the last check took, so that an expensive check leaves CPU time for the servers.
 async fn pause_after(check_began: Instant) {
-    sleep(check_began.elapsed().clamp(PAUSE_MIN, PAUSE_MAX)).await;
+    sleep(check_began.elapsed().clamp(CHECK_PAUSE_MIN, CHECK_PAUSE_MAX)).await;
 }
 
 impl<'c> Launcher<'c> {
@@ -133,7 +133,14 @@ impl<'c> Launcher<'c> {
         let longest = cluster.nodes.values().map(|node| node.launch.startup_timeout).max();
         let timeout = cluster.timeouts.startup.or(longest).unwrap_or_default();
         let (set_up_nodes, deadline) = (BTreeSet::new(), Instant::now());
-        Ok(Launcher { cluster, dependencies, stages, set_up_nodes, timeout, deadline })
+        Ok(Launcher {
+            cluster,
+            dependencies,
+            stages,
+            nodes_with_finished_setup: set_up_nodes,
+            timeout,
+            deadline,
+        })
     }
 
     /// Starts the nodes, and waits until the jobs have completed, the others are ready, and all groups are set up.
@@ -147,7 +154,7 @@ impl<'c> Launcher<'c> {
                 continue;
             }
             let are_all_ready = self.stages.values().all(|stage| *stage == Stage::Ready);
-            if are_all_ready && self.has_reported_setup()? {
+            if are_all_ready && self.has_reported_setup_complete()? {
                 return Ok(());
             }
             pause_after(began).await;
@@ -175,7 +182,7 @@ impl<'c> Launcher<'c> {
             StartCondition::Started => *stage >= Stage::Started,
             StartCondition::Healthy => *stage >= Stage::Healthy,
             StartCondition::Ready | StartCondition::Completed => {
-                *stage == Stage::Ready && self.set_up_nodes.contains(name)
+                *stage == Stage::Ready && self.nodes_with_finished_setup.contains(name)
             }
         })
     }
@@ -208,7 +215,9 @@ impl<'c> Launcher<'c> {
     async fn set_up_next_group(&mut self) -> Result<bool> {
         for group in Arc::clone(&self.cluster.all_groups).iter() {
             let mut names = group.nodes.clone();
-            names.retain(|it| self.stages.contains_key(it) && !self.set_up_nodes.contains(it));
+            names.retain(|it| {
+                self.stages.contains_key(it) && !self.nodes_with_finished_setup.contains(it)
+            });
             if names.is_empty() || names.iter().any(|it| self.stages[it] != Stage::Ready) {
                 continue;
             }
@@ -217,7 +226,7 @@ impl<'c> Launcher<'c> {
             let contexts = self.cluster.node_contexts(&names);
             let setup = target.setup(&plan.suite, SetupScope::Group, &contexts);
             self.cluster.supervise_during(setup).await??;
-            self.set_up_nodes.extend(names);
+            self.nodes_with_finished_setup.extend(names);
             self.deadline = Instant::now() + self.timeout;
             return Ok(true);
         }
@@ -225,7 +234,7 @@ impl<'c> Launcher<'c> {
     }
 
     /// Whether a node has reported the Antithesis SDK event `setup_complete`, or the target does not wait for that.
-    fn has_reported_setup(&mut self) -> Result<bool> {
+    fn has_reported_setup_complete(&mut self) -> Result<bool> {
         let Some(hint) = self.cluster.target.info.await_setup_hint else { return Ok(true) };
         let mut names = self.stages.keys();
         let has_reported = names
@@ -244,7 +253,7 @@ impl Node {
         let node = Arc::clone(&self.probe.node);
         for command in self.launch.container.clone().map_or_default(|it| it.post_start) {
             while process_directory(&node.directory).is_err() && self.is_running() {
-                sleep(PAUSE_MIN).await;
+                sleep(CHECK_PAUSE_MIN).await;
             }
             node.run(&node.in_image(&command), node.timeouts.command()).await?;
         }
@@ -275,18 +284,18 @@ impl Node {
         if *stage <= Stage::Healthy {
             ensure!(uptime >= self.launch.min_uptime, "it keeps exiting");
             self.probe.run_ready_check(READY_CHECK_TIMEOUT).await?;
-            *stage = Stage::Answering(self.probe.after_start.failures());
+            *stage = Stage::Answering(self.probe.after_start.failed_attempts());
         }
         // If `after-start` fails twice on an answering node, it may need variables from `setup`, so stop waiting.
         let may_need_setup = match *stage {
-            Stage::Answering(before) => self.probe.after_start.failures() >= before + 2,
+            Stage::Answering(before) => self.probe.after_start.failed_attempts() >= before + 2,
             _ => true,
         };
         if is_after_setup {
             *stage = Stage::Answering(0);
         }
         if is_after_setup || !may_need_setup {
-            self.probe.after_start.check()?;
+            self.probe.after_start.ensure_succeeded()?;
         }
         *stage = Stage::Ready;
         Ok(())
@@ -334,7 +343,7 @@ impl Node {
     fn describe_timeout(&self, timeout: Duration, error: &anyhow::Error) -> String {
         let hint = format!(" (this machine must reach {} directly)", self.probe.node.address);
         let hint = if self.runner.is_remote() { hint.as_str() } else { "" };
-        let log = self.end_of_log();
+        let log = self.log_excerpt();
         format!(
             "not ready within {timeout:?} (`timeouts.startup`): {error:#}{hint}; end of its log: {log}"
         )

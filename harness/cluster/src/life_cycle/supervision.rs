@@ -38,7 +38,7 @@ pub struct Supervision {
     /// Whether the node gets no faults, like a one-off job, and has exited with code 0.
     pub has_completed: bool,
     backoff: Option<Backoff>,
-    delay: Duration,
+    restart_delay: Duration,
     restarts: u32,
     /// The crashes that have yet to be reported.
     pub(crate) crashes: Vec<UnplannedExit>,
@@ -223,10 +223,10 @@ impl Node {
         if !applies || state.restarts >= self.launch.restarts_max {
             return false;
         }
-        let doubled = if uptime < BACKOFF_RESET { state.delay * 2 } else { Duration::ZERO };
-        state.delay = doubled.clamp(FIRST_RESTART_DELAY, RESTART_DELAY_MAX);
+        let doubled = if uptime < BACKOFF_RESET { state.restart_delay * 2 } else { Duration::ZERO };
+        state.restart_delay = doubled.clamp(FIRST_RESTART_DELAY, RESTART_DELAY_MAX);
         state.restarts += 1;
-        state.backoff = Some(Backoff { exit, until: Instant::now() + state.delay });
+        state.backoff = Some(Backoff { exit, until: Instant::now() + state.restart_delay });
         true
     }
 }

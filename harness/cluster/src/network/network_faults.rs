@@ -1,12 +1,12 @@
 //! Combines the active network faults into one state for each link. A `Grudge` is a set of directed links, an
-//! *impairment* is delay, loss or the like, and `Impaired` applies one to links. A *hold* queues packets until healed.
+//! *impairment* is delay, loss or the like, and `ImpairAct` applies one to links. A *hold* queues packets until healed.
 //!
 //! A link is blocked while any fault partitions it. A link that two faults impair has the sum of their delays, and
 //! loses each packet that either of them drops.
 
 use std::collections::BTreeMap;
 
-use plan::fault::Impaired;
+use plan::fault::ImpairAct;
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 
@@ -14,11 +14,11 @@ use plan::impairment::Impairment;
 #[derive(Debug, Default)]
 pub(crate) struct NetworkFaults {
     /// The permanent impairment of the links between data centres.
-    pub(crate) wan: Option<Impaired>,
+    pub(crate) wan: Option<ImpairAct>,
     /// The permanent impairment of all links.
-    pub(crate) lan: Option<Impaired>,
+    pub(crate) lan: Option<ImpairAct>,
     pub(crate) partitions: BTreeMap<u64, Grudge>,
-    pub(crate) impaired: BTreeMap<u64, Impaired>,
+    pub(crate) impaired: BTreeMap<u64, ImpairAct>,
     pub(crate) holds: BTreeMap<u64, Grudge>,
 }
 
@@ -36,7 +36,7 @@ impl NetworkFaults {
 
     pub(crate) fn impairments(&self) -> BTreeMap<(String, String), Impairment> {
         let mut links = BTreeMap::<(String, String), Impairment>::new();
-        for Impaired { links: selected, how: impairment } in
+        for ImpairAct { links: selected, how: impairment } in
             self.wan.iter().chain(&self.lan).chain(self.impaired.values())
         {
             for (from, to) in selected.pairs() {
@@ -58,8 +58,8 @@ mod tests {
         let [n1, n2, n3] = names.each_ref().map(std::slice::from_ref);
         let link = |from: &[String], to: &[String]| (from[0].clone(), to[0].clone());
         let mut network_faults = NetworkFaults::default();
-        let slow = Impaired { links: Grudge::one_way(n1, &names[1..]), how: Impairment::slow() };
-        let flaky = Impaired { links: Grudge::one_way(n1, n2), how: Impairment::flaky() };
+        let slow = ImpairAct { links: Grudge::one_way(n1, &names[1..]), how: Impairment::slow() };
+        let flaky = ImpairAct { links: Grudge::one_way(n1, n2), how: Impairment::flaky() };
         network_faults.impaired.extend([(1, slow), (2, flaky)]);
         let both = Impairment { loss: 0.2, ..Impairment::slow() };
         let expected = [(link(n1, n2), both), (link(n1, n3), Impairment::slow())];
@@ -72,13 +72,13 @@ mod tests {
     fn the_distance_between_data_centres_adds_to_every_fault_and_outlasts_it() {
         let names = ["n1", "n2"].map(str::to_owned);
         let links = || Grudge::split(&names.each_ref().map(|name| vec![name.clone()]));
-        let wan = Some(Impaired { links: links(), how: Impairment::slow() });
+        let wan = Some(ImpairAct { links: links(), how: Impairment::slow() });
         let mut network_faults = NetworkFaults { wan, ..NetworkFaults::default() };
         let delay = |faults: &NetworkFaults| {
             let all = faults.impairments();
             all.values().map(|how| how.delay.as_millis()).collect::<Vec<_>>()
         };
-        let slow = Impaired { links: links(), how: Impairment::slow() };
+        let slow = ImpairAct { links: links(), how: Impairment::slow() };
         network_faults.impaired.insert(1, slow);
         assert_eq!(delay(&network_faults), [100, 100]);
         network_faults.impaired.remove(&1);

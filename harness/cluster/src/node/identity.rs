@@ -6,10 +6,10 @@ use results::events::EventKind;
 
 use super::Node;
 
-const TIMEOUT: Duration = Duration::from_secs(10);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 const VERSION_CHARS_MAX: usize = 200;
 /// A shell script that prints the checksums of the program `$0`, and of those arguments that are files.
-const CHECKSUMS: &str =
+const CHECKSUM_SCRIPT: &str =
     r#"for f in "$(command -v "$0")" "$@"; do [ -f "$f" ] && sha256sum --tag -- "$f"; done; true"#;
 
 impl Node {
@@ -30,7 +30,7 @@ impl Node {
         if let Some(description) = self.image.clone().or(this_version) {
             return handle.journal.record(&handle.node.name, EventKind::Server, &description);
         }
-        let mut checksum_argv = ["sh", "-c", CHECKSUMS, &program].map(str::to_owned).to_vec();
+        let mut checksum_argv = ["sh", "-c", CHECKSUM_SCRIPT, &program].map(str::to_owned).to_vec();
         let node_dir = handle.node.directory.display().to_string();
         // Arguments are split into words, because the one after `sh -c` is a whole command line that may name files.
         let arguments = launch.command.iter().skip(1).flat_map(|word| word.split([' ', '\n', ';']));
@@ -39,12 +39,13 @@ impl Node {
         let mut version_argv = ["sh", "-c", r#"exec "$@" 2>&1"#, "sh"].map(str::to_owned).to_vec();
         version_argv.extend(launch.version);
         self.version_task.spawn(async move {
-            let result = handle.node.shell.run(&version_argv, TIMEOUT).await;
+            let result = handle.node.shell.run(&version_argv, COMMAND_TIMEOUT).await;
             let output = result.unwrap_or_else(|error| {
                 format!("the target's `version` command failed: {error:#}")
             });
             let version = output.trim().lines().next().unwrap_or_default();
-            let checksums = handle.node.shell.run(&checksum_argv, TIMEOUT).await.unwrap_or(program);
+            let checksums =
+                handle.node.shell.run(&checksum_argv, COMMAND_TIMEOUT).await.unwrap_or(program);
             let text = format!("{version:.VERSION_CHARS_MAX$}\n{checksums}");
             handle.journal.record(&handle.node.name, EventKind::Server, text.trim());
         });

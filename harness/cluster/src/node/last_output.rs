@@ -39,7 +39,7 @@ impl Node {
     }
 
     /// Returns a one-line excerpt of the last process's output: any panic or failed assertion, and the last lines.
-    pub(crate) fn end_of_log(&self) -> String {
+    pub(crate) fn log_excerpt(&self) -> String {
         self.summarize_log().excerpt
     }
 }

@@ -18,7 +18,7 @@ use results::events::{EventKind, Journal, STORE_EVENTS_FILE};
 pub(super) use runner::NodeRunner;
 use sandbox::disk::DiskFaultCounts;
 use sandbox::process::ExitEvidence;
-pub(super) use server::instance_setup;
+pub(super) use server::node_setup;
 pub use shutdown::has_fatal_signal;
 pub(super) use shutdown::{PANIC_EXIT_CODE, ShutdownScope};
 
@@ -61,7 +61,7 @@ pub struct Node {
     /// Whether a fault corrupted a file while the node kept running. The disk is then replaced only if the node exits.
     pub runs_on_corrupt_data: bool,
     /// Whether its data was replaced with an old copy, and it has not yet caught up with the other nodes.
-    pub(super) is_rolled_back: bool,
+    pub(super) may_refuse_data: bool,
     /// The exit status of the last process, if it rejected rolled-back or corrupted data.
     pub(super) exit_on_bad_data: Option<ExitEvidence>,
     /// The counts of injected disk faults when the current process started, which are the baseline for later counts.
@@ -109,7 +109,7 @@ impl Node {
             unclean_shutdowns: Vec::new(),
             has_corrupted_disk: false,
             runs_on_corrupt_data: false,
-            is_rolled_back: false,
+            may_refuse_data: false,
             exit_on_bad_data: None,
             fault_counts_at_start: DiskFaultCounts::default(),
             is_started: false,
@@ -229,7 +229,7 @@ impl Node {
         // Some targets reject bad data with code 254 or 255. For others any exit counts, because etcd, for one, panics.
         let is_refusal = !self.probe.target.info.rejects_foreign_data_dir
             || matches!(exit.code, Some(254 | 255));
-        if (self.is_rolled_back || self.runs_on_corrupt_data) && is_refusal {
+        if (self.may_refuse_data || self.runs_on_corrupt_data) && is_refusal {
             self.exit_on_bad_data = Some(exit);
             return Ok(Some(ExpectedExit::BadDisk));
         }

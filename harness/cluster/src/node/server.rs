@@ -17,11 +17,7 @@ use crate::instance::{FaultControls, NodeSetup};
 use crate::probe::NodeProbe;
 
 /// Returns the setup of a node. It enables only the kinds of fault injection that the faults in `plan` need.
-pub(crate) fn instance_setup(
-    plan: &Plan,
-    probe: &NodeProbe,
-    mut launch: Launch,
-) -> Result<NodeSetup> {
+pub(crate) fn node_setup(plan: &Plan, probe: &NodeProbe, mut launch: Launch) -> Result<NodeSetup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
     let (controls, sandbox_dir) = if probe.target.info.needs_sandbox {

@@ -144,7 +144,7 @@ impl Node {
     /// Whether an active fault or a membership change explains a failed shutdown.
     fn is_failure_expected(&mut self, exit: ExitEvidence) -> Result<bool> {
         let has_bad_disk =
-            self.has_corrupted_disk || self.runs_on_corrupt_data || self.is_rolled_back;
+            self.has_corrupted_disk || self.runs_on_corrupt_data || self.may_refuse_data;
         Ok(has_bad_disk
             || !self.faults_allowing_exit.is_empty()
             || self.member_state != MemberState::Member && !has_fatal_signal(exit)

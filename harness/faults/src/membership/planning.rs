@@ -75,5 +75,5 @@ pub(crate) fn draw_change<A>(
         return Vec::new();
     }
     let candidates = shuffled(&cx.suite.nodes_or_all(selected_nodes), rng);
-    vec![cx.for_whole_period(build_act(candidates, rng))]
+    vec![cx.for_whole_window(build_act(candidates, rng))]
 }

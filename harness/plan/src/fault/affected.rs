@@ -1,6 +1,6 @@
 //! Lists and renames the nodes of an *act* (one planned fault injection). Renaming can aim it at the current leader.
 
-use super::Impaired;
+use super::ImpairAct;
 use crate::configuration::Reconfiguration;
 use crate::grudge::Grudge;
 use crate::scenario::ScenarioAct;
@@ -68,7 +68,7 @@ macro_rules! impl_affected {
     };
 }
 
-impl_affected!(Impaired.links);
+impl_affected!(ImpairAct.links);
 impl_affected!(Reconfiguration.nodes);
 
 impl Affected for ScenarioAct {

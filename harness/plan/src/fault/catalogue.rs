@@ -48,7 +48,7 @@ impl FaultKind {
     /// Builds the catalogue entry from the JSON schema of the fault's options. This leaks strings, so cache the result.
     pub fn catalogue_entry(&self) -> CatalogueEntry {
         let mut generator = SchemaGenerator::default();
-        let options = schema::options(self, &mut generator);
+        let options = schema::options_schema(self, &mut generator);
         let properties = options["properties"].as_object().into_iter().flatten();
         // Leave out the keys that say when and for how long a fault runs, and keys with only one possible value.
         let specific = properties.filter(|(name, spec)| {

@@ -7,7 +7,9 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
 use super::links::most_affected_node;
-use super::selector::{NodeBindings, NodeState, Selector, are_fixed, leader_role, require_leader};
+use super::selector::{
+    NodeBindings, NodeState, Selector, leader_role, require_leader, select_fixed_nodes,
+};
 use super::{Act, CommonOptions, FaultSpec};
 use crate::schedule::PlannedFault;
 use crate::suite::{PathSegment, Suite, ValidationError, ValidationResult, bail_at};
@@ -34,7 +36,7 @@ impl ResolvedSpec {
     ) -> ValidationResult<ResolvedSpec> {
         let selectors = entry.all_selectors();
         let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
-        if are_fixed(&selectors) {
+        if select_fixed_nodes(&selectors) {
             let spec = bindings.bind(entry, suite, path)?;
             let (leader_placeholder, role) = (None, None);
             return Ok(ResolvedSpec { spec, follows_leader: false, leader_placeholder, role });

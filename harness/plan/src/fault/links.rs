@@ -21,7 +21,7 @@ use crate::suite::{
 /// One planned injection of the `impair` fault: a set of links, and the delay, loss or other harm to their packets.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub struct Impaired {
+pub struct ImpairAct {
     /// The affected links.
     pub links: Grudge,
     /// The impairment of their packets.

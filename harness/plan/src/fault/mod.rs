@@ -34,7 +34,7 @@ pub use info::{
 };
 pub use kind::FaultKind;
 pub use leader::ResolvedSpec;
-pub use links::{Impaired, Shape, validate_impairment};
+pub use links::{ImpairAct, Shape, validate_impairment};
 pub use members::MembershipSnapshot;
 pub use sandbox::disk::{Breakpoint, CorruptionMode, Decay, FileOperation, FilePattern, Point};
 pub use spec::FaultSpec;

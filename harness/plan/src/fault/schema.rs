@@ -17,8 +17,9 @@ impl JsonSchema for FaultSpec {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let faults: Value =
-            registry::faults().map(|kind| (kind.info.name, options(kind, generator))).collect();
+        let faults: Value = registry::faults()
+            .map(|kind| (kind.info.name, options_schema(kind, generator)))
+            .collect();
         let schema = json!({
             "type": "object",
             "minProperties": 1,
@@ -30,7 +31,7 @@ impl JsonSchema for FaultSpec {
     }
 }
 
-pub(crate) fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Value {
+pub(crate) fn options_schema(fault: &FaultKind, generator: &mut SchemaGenerator) -> Value {
     let FaultInfo { about, example, .. } = fault.info;
     let mut schema = (fault.schema)(generator).to_value();
     schema["description"] = if example.is_empty() {

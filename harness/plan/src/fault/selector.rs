@@ -77,7 +77,7 @@ pub(crate) fn refers_to_leader(selector: &str) -> bool {
 }
 
 /// Whether all `selectors` mean the same nodes at any time, unlike `leader` or `first`.
-pub(crate) fn are_fixed(selectors: &[String]) -> bool {
+pub(crate) fn select_fixed_nodes(selectors: &[String]) -> bool {
     selectors.iter().all(|text| Selector::parse(text).state().is_none())
 }
 
@@ -106,7 +106,7 @@ pub struct NodeBindings {
     /// The nodes that state selectors index into. If any selector refers to the leader, the leader is first.
     pub order: Vec<String>,
     /// How many nodes at the end of `order` are not `followers`, because their role (another shard) has its own leader.
-    pub other_role_count: usize,
+    pub other_role_node_count: usize,
     /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
     /// All nodes that were leaders at a scenario's last `await: leader` step. A sharded cluster has several.
@@ -124,7 +124,7 @@ impl NodeBindings {
     }
 
     pub(crate) fn followers(&self) -> &[String] {
-        self.order.get(1..self.order.len() - self.other_role_count).unwrap_or_default()
+        self.order.get(1..self.order.len() - self.other_role_node_count).unwrap_or_default()
     }
 
     /// Returns the nodes that can become the new leader.

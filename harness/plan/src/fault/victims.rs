@@ -74,7 +74,7 @@ impl CommonOptions {
         act: impl FnOnce(Vec<String>) -> A,
     ) -> Vec<TimedAct<A>> {
         let victims = self.choose_nodes(context, rng);
-        if victims.is_empty() { Vec::new() } else { vec![context.for_whole_period(act(victims))] }
+        if victims.is_empty() { Vec::new() } else { vec![context.for_whole_window(act(victims))] }
     }
 
     /// Chooses nodes, and returns a separate act for each. The content of each act is the node's name.
@@ -84,7 +84,7 @@ impl CommonOptions {
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<String>> {
         let victims = self.choose_nodes(context, rng).into_iter();
-        victims.map(|node| context.for_whole_period(node)).collect()
+        victims.map(|node| context.for_whole_window(node)).collect()
     }
 
     /// Returns as many random nodes as `at-once` asks for, or none if too few are unreserved during the time window.
@@ -110,7 +110,7 @@ impl DrawContext<'_> {
     }
 
     /// Schedules `act` to last from the beginning of the window to its end.
-    pub fn for_whole_period<A>(&self, act: A) -> TimedAct<A> {
+    pub fn for_whole_window<A>(&self, act: A) -> TimedAct<A> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
 

@@ -65,14 +65,14 @@ pub struct Observation {
 #[derive(Debug)]
 pub struct LoadMeter {
     /// The nodes that the autoscaler manages: it may add them to the cluster, and remove them.
-    nodes: BTreeSet<String>,
+    managed_nodes: BTreeSet<String>,
     last_poll: Option<(Duration, BTreeMap<String, Histogram>)>,
 }
 
 impl LoadMeter {
     /// Returns a meter for a cluster to which `nodes` may be added, and from which they may be removed.
     pub fn new(nodes: impl IntoIterator<Item = String>) -> LoadMeter {
-        LoadMeter { nodes: nodes.into_iter().collect(), last_poll: None }
+        LoadMeter { managed_nodes: nodes.into_iter().collect(), last_poll: None }
     }
 
     /// Records the poll `survey`, taken at the time `at`, and returns the load since the previous poll.
@@ -106,7 +106,7 @@ impl LoadMeter {
             largest_n = report.largest_n.max(largest_n);
         }
         let is_member = |node: &&String| survey.members.contains_key(*node);
-        let removable = self.nodes.iter().filter(is_member).count();
+        let removable = self.managed_nodes.iter().filter(is_member).count();
         Ok(ClusterLoad {
             members: survey.members.len(),
             operations_per_second: latencies.count() as f64
@@ -114,7 +114,7 @@ impl LoadMeter {
             p99: latencies.quantile(0.99),
             fullest_bytes,
             largest_n,
-            joinable: self.nodes.len() - removable,
+            joinable: self.managed_nodes.len() - removable,
             removable,
         })
     }

@@ -13,9 +13,11 @@ impl ScenarioStep {
             ScenarioStep::Sleep(time) => format!("slept for {time:?}"),
             ScenarioStep::SleepUpTo(time) => format!("slept for up to {time:?}"),
             ScenarioStep::Await(trigger) => format!("waited for {}", trigger.describe()),
-            ScenarioStep::PauseClients(nodes) => format!("paused the clients of {}", nodes.list()),
+            ScenarioStep::PauseClients(nodes) => {
+                format!("paused the clients of {}", nodes.describe())
+            }
             ScenarioStep::ResumeClients(nodes) => {
-                format!("resumed the clients of {}", nodes.list())
+                format!("resumed the clients of {}", nodes.describe())
             }
         }
     }
@@ -46,12 +48,16 @@ impl Trigger {
 }
 
 impl Selection {
-    fn list(&self) -> String {
+    fn describe(&self) -> String {
         self.0.iter().map(|selector| format!("`{selector}`")).join(", ")
     }
 
     /// Returns " on NODES", or an empty string if all nodes are selected.
     fn describe_location(&self) -> String {
-        if *self == Selection::default() { String::new() } else { format!(" on {}", self.list()) }
+        if *self == Selection::default() {
+            String::new()
+        } else {
+            format!(" on {}", self.describe())
+        }
     }
 }

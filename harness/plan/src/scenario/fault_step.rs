@@ -11,14 +11,16 @@ use serde_json::{Value, json};
 
 use crate::configuration::Reconfiguration;
 use crate::fault::schema::TRIGGER_KEYS;
-use crate::fault::selector::{NodeBindings, NodeState, Selector, are_fixed, refers_to_leader};
+use crate::fault::selector::{
+    NodeBindings, NodeState, Selector, refers_to_leader, select_fixed_nodes,
+};
 use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
 use crate::suite::{Suite, ValidationResult, bail_at};
 use crate::through_yaml::parse_entry;
 
 /// The placeholder duration of a fault without `lasting`. Such a fault really lasts until a step stops it.
-const NOMINAL_DURATION: &str = "2m";
+const PLACEHOLDER_DURATION: &str = "2m";
 
 /// A step as it is written: the name of a fault, and its keys.
 pub(super) type RawStep = BTreeMap<String, BTreeMap<String, Value>>;
@@ -56,7 +58,7 @@ impl TryFrom<RawStep> for FaultStep {
         };
         let has_duration = keys.contains_key("lasting");
         keys.insert("at".to_owned(), json!("0s"));
-        keys.entry("lasting".to_owned()).or_insert(json!(NOMINAL_DURATION));
+        keys.entry("lasting".to_owned()).or_insert(json!(PLACEHOLDER_DURATION));
         let spec = Box::new(parse_entry(&json!({ &kind: keys }))?);
         Ok(FaultStep { spec, label, is_optional, has_duration, raw })
     }
@@ -119,7 +121,7 @@ impl FaultStep {
     /// Whether the step names its nodes, so that they are the same in every round.
     pub fn has_fixed_nodes(&self) -> bool {
         let selectors = self.spec.all_selectors();
-        !selectors.is_empty() && are_fixed(&selectors)
+        !selectors.is_empty() && select_fixed_nodes(&selectors)
     }
 
     /// Returns how the step changes quorum sizes or node weights, if it does. That is not random, so any seed will do.

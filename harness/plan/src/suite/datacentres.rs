@@ -14,7 +14,7 @@ use super::{
     require_known_nodes, yaml_path,
 };
 use crate::configuration::Site;
-use crate::fault::{Impaired, validate_impairment};
+use crate::fault::{ImpairAct, validate_impairment};
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
 
@@ -50,14 +50,14 @@ impl Suite {
     }
 
     /// Returns the links between data centres with their impairment (such as delay), if the suite sets `wan`.
-    pub fn wan(&self) -> Option<Impaired> {
+    pub fn wan(&self) -> Option<ImpairAct> {
         let centres: Vec<Vec<String>> = self.cluster.datacentres.values().cloned().collect();
-        Some(Impaired { links: Grudge::split(&centres), how: self.cluster.wan? })
+        Some(ImpairAct { links: Grudge::split(&centres), how: self.cluster.wan? })
     }
 
     /// Returns the links between all pairs of nodes with their impairment, if the suite sets `lan`.
-    pub fn lan(&self) -> Option<Impaired> {
-        self.cluster.lan.map(|how| Impaired { links: Grudge::shatter(&self.node_names()), how })
+    pub fn lan(&self) -> Option<ImpairAct> {
+        self.cluster.lan.map(|how| ImpairAct { links: Grudge::shatter(&self.node_names()), how })
     }
 }
 

@@ -128,7 +128,7 @@ impl ClientSlot {
     }
 
     /// Disconnects if the next update will be abandoned, which `client` is unfit for. Returns whether it disconnected.
-    pub(crate) fn disconnect_for_abandoning(&mut self) -> bool {
+    pub(crate) fn disconnect_before_abandoned_update(&mut self) -> bool {
         if self.is_for_abandoning || self.connector_for_abandoning().is_none() {
             return false;
         }

@@ -53,7 +53,7 @@ impl Worker {
         while !is_stopped(&stop) {
             // A worker may abandon an update on purpose, by closing the connection before the reply. If that takes a
             // new client, the worker becomes a new process, because session guarantees do not carry over.
-            if slot.disconnect_for_abandoning() {
+            if slot.disconnect_before_abandoned_update() {
                 process += workers;
             }
             // Connect first, so that a disconnected worker does not claim an operation that another could send.

@@ -34,7 +34,7 @@ pub(crate) fn check_evidence(plan: &Plan, history: &History) -> Vec<Finding> {
     if history.has_note::<CrashState>() {
         return crash_state::missing_reads(history).into_iter().collect();
     }
-    let recorded = recorded_gaps(history);
+    let recorded = findings_for_recorded_gaps(history);
     if plan.suite.workloads.is_empty() {
         return assess_without_workload(history).into_iter().chain(recorded).collect();
     }
@@ -46,9 +46,10 @@ pub(crate) fn check_evidence(plan: &Plan, history: &History) -> Vec<Finding> {
     findings.extend(recorded);
     findings.extend(local_reads::unchecked_convergence(plan, history));
     let gaps = [
-        find_stray_key(plan, history).map(|detail| Reason::StrayKey.because(detail)),
+        find_key_outside_keyspaces(plan, history).map(|detail| Reason::StrayKey.because(detail)),
         find_unreached_node(plan, history).map(|detail| Reason::UnreachedNode.because(detail)),
-        find_missed_clients(plan, history).map(|detail| Reason::FaultWithoutEffect.because(detail)),
+        find_fault_that_missed_clients(plan, history)
+            .map(|detail| Reason::FaultWithoutEffect.because(detail)),
     ];
     findings.extend(gaps.iter().flatten().map(|gap| Finding::unknown("activity", gap)));
     findings
@@ -93,7 +94,7 @@ fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
 }
 
 /// Returns one Unknown finding for each distinct reason among the gaps that were recorded during the run.
-fn recorded_gaps(history: &History) -> Vec<Finding> {
+fn findings_for_recorded_gaps(history: &History) -> Vec<Finding> {
     let gaps = history.notes_of::<Limits>().flat_map(|note| note.undecided);
     // `local_reads::unchecked_convergence` reports `NoLocalReads` (no way to read one node's own copy) separately.
     let gaps = gaps.filter(|it| it.reason != Reason::NoLocalReads).sorted_by_key(|gap| gap.reason);
@@ -190,7 +191,7 @@ fn check_availability_after_faults(
 }
 
 /// Reports a key that no checker has seen, because a third-party workload generated it outside its keyspace.
-fn find_stray_key(plan: &Plan, history: &History) -> Option<String> {
+fn find_key_outside_keyspaces(plan: &Plan, history: &History) -> Option<String> {
     let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
     specs().find(|it| matches!(it.without_command(), WorkloadSpec::Registered(_)))?;
     let mut keys = history.operations().iter().filter_map(|it| it.key.as_deref());
@@ -220,7 +221,7 @@ fn find_unreached_node(plan: &Plan, history: &History) -> Option<String> {
 }
 
 /// Reports a fault of client connections that hit only nodes without clients, and so only the harness's health checks.
-fn find_missed_clients(plan: &Plan, history: &History) -> Option<String> {
+fn find_fault_that_missed_clients(plan: &Plan, history: &History) -> Option<String> {
     // Such clients may send to other nodes than the history names.
     let may_route = matches!(
         plan.suite.cluster.target().info.protocol,

@@ -26,7 +26,7 @@ pub(crate) struct ResponseBaseline {
     /// The nodes that completed any operation successfully, or replied to this workload in time before the faults.
     answering: BTreeSet<String>,
     /// The nodes that are expected to respond because similar nodes did, even if no client has used them.
-    peers: BTreeSet<String>,
+    expected_to_answer: BTreeSet<String>,
     /// The last error before the faults for each node and operation type (such as `read`), with digits removed.
     usual_errors: BTreeSet<String>,
     /// Whether all requests to some node timed out even before the faults. A standby server may behave like that.
@@ -70,8 +70,8 @@ impl ResponseBaseline {
         let errors =
             last_ops.values().filter(|op| is_in_time(op)).filter_map(|op| op.error.as_ref());
         ResponseBaseline {
-            peers: BTreeSet::new(),
-            usual_errors: errors.map(|error| without_numbers(error)).collect(),
+            expected_to_answer: BTreeSet::new(),
+            usual_errors: errors.map(|error| without_digits(error)).collect(),
             has_standby: last_ops.keys().any(|(node, _)| !answering.contains(node)),
             answering: answering.into_iter().cloned().collect(),
         }
@@ -81,7 +81,7 @@ impl ResponseBaseline {
     pub(crate) fn with_placement(self, client_nodes: &BTreeSet<String>) -> ResponseBaseline {
         let are_alike = !self.has_standby && client_nodes.intersection(&self.answering).count() > 1;
         let peers = if are_alike { client_nodes.clone() } else { BTreeSet::new() };
-        ResponseBaseline { peers, ..self }
+        ResponseBaseline { expected_to_answer: peers, ..self }
     }
 
     /// Returns `None` if the failed `request` got an error reply, or lost its connection in a way that is not new.
@@ -95,8 +95,8 @@ impl ResponseBaseline {
             RequestFailure::ErrorReply => false,
             RequestFailure::TimedOut => true,
             RequestFailure::ConnectionLost => {
-                (has_answered || self.peers.contains(&request.node))
-                    && !self.usual_errors.contains(&without_numbers(&request.error))
+                (has_answered || self.expected_to_answer.contains(&request.node))
+                    && !self.usual_errors.contains(&without_digits(&request.error))
             }
         };
         let is_outage = failure == RequestFailure::TimedOut && has_answered && !self.has_standby;
@@ -118,7 +118,7 @@ impl Silence {
 }
 
 /// Removes digits so that errors can be compared, because a rejection often names the current leader or its term.
-fn without_numbers(error: &str) -> String {
+fn without_digits(error: &str) -> String {
     error.replace(|c: char| c.is_ascii_digit(), "")
 }
 

@@ -126,8 +126,11 @@ fn a_fault_of_client_links_must_be_at_a_node_that_a_workload_uses() {
             json!({"time": 1, "process": 0, "type": "invoke", "f": "read", "key": "register:0", "node": "n1"}),
             json!({"time": 2, "process": "nemesis", "type": "info", "f": "end", "value": fault}),
         ];
-        find_missed_clients(&plan, &History::parse(events.iter().join("\n").as_bytes()).unwrap())
-            .is_some()
+        find_fault_that_missed_clients(
+            &plan,
+            &History::parse(events.iter().join("\n").as_bytes()).unwrap(),
+        )
+        .is_some()
     };
     assert_eq!(["n1", "n2"].map(is_missed), [false, true]);
 }

@@ -11,7 +11,7 @@ use checker::{History, Operation, Outcome};
 use workloads::{Invocation, OperationKind, Workload};
 
 /// A function counts as unavailable only after this many attempts have all failed. Fewer failures may be chance.
-const PARTIAL_OUTAGE_MIN: usize = 3;
+const OUTAGE_ATTEMPTS_MIN: usize = 3;
 
 pub(crate) struct WorkloadHistory<'h> {
     pub(crate) keyspace: String,
@@ -176,7 +176,7 @@ impl<'h> WorkloadHistory<'h> {
             }
         }
         let ((f, key), failures) = groups.into_iter().find(|(_, attempts)| {
-            attempts.len() >= PARTIAL_OUTAGE_MIN && !attempts.iter().any(|it| it.operation.is_ok())
+            attempts.len() >= OUTAGE_ATTEMPTS_MIN && !attempts.iter().any(|it| it.operation.is_ok())
         })?;
         let cause = failures[0].describe_failure();
         let outage = format!("every `{f}` of {key} failed after the last fault ({cause})");

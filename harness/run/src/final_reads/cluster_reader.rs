@@ -75,7 +75,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         }
     }
 
-    fn final_reads(&self, request: &RoundRequest) -> FinalReads {
+    fn prepare_reads(&self, request: &RoundRequest) -> FinalReads {
         let run = self.supervisor.run;
         let suite = &run.plan.suite;
         let timeout = suite.workloads[request.workload_index].timeout;
@@ -151,8 +151,8 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         request: &'q RoundRequest,
     ) -> Result<impl Future<Output = Result<Vec<UnansweredRead>>> + use<'q, 'a, 'r>> {
         let options = self.node_options(request)?;
-        let mut reads = self.final_reads(request);
-        let workload = &*self.workloads[request.workload_index].inner;
+        let mut reads = self.prepare_reads(request);
+        let workload = &*self.workloads[request.workload_index].workload;
         let run = self.supervisor.run;
         let earlier = self.earlier_history;
         let members = self.cluster_state.members.len();
@@ -196,7 +196,7 @@ impl FinalReader for ClusterReader<'_, '_> {
         Ok(self.supervisor.run.recorder.record(&mut note)?)
     }
 
-    async fn wait(&mut self, WaitRequest { until, cause }: WaitRequest) -> Result<()> {
+    async fn wait(&mut self, WaitRequest { until, awaited: cause }: WaitRequest) -> Result<()> {
         let run = self.supervisor.run;
         let instant = |time| run.recorder.clock().started_at() + Duration::from_nanos(time);
         let until = instant(until);

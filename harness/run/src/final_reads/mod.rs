@@ -68,7 +68,7 @@ pub(crate) async fn read_final_state(
     }
     advise_on_local_reads(run, &history);
     record_failed_reads(run, &history, earlier.ledger().entries().len())?;
-    Ok(Some(summary.is_quiescent))
+    Ok(Some(summary.has_converged))
 }
 
 /// Collects what the rule needs to know. A keyspace's `peers` are the nodes that shared its reads before the faults.

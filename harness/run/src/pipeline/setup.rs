@@ -109,7 +109,7 @@ fn forward_until_exit(
 /// Tells the user what the run will do to the Compose services or remote hosts of `suite`, if it has any.
 pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
     if let Some(project) = suite.cluster.project() {
-        announce_services(project, observer);
+        announce_compose_services(project, observer);
     }
     let hosts = &suite.cluster.hosts;
     if hosts.is_empty() {
@@ -127,7 +127,7 @@ pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
 }
 
 /// Prints the role of each Compose service in the test, and the Compose keys that are ignored.
-fn announce_services(project: &Project, observer: &dyn RunObserver) {
+fn announce_compose_services(project: &Project, observer: &dyn RunObserver) {
     let setup = if project.await_setup { vec!["`setup_complete`".to_owned()] } else { Vec::new() };
     for (label, names) in [
         ("nodes  ", project.nodes()),

@@ -69,7 +69,7 @@ impl Prober<'_, '_> {
             }
             let cause = format!("{node}: {error}");
             let unserved = Unserved { node, operation: request.kind().to_string(), key, error };
-            let silence = baseline.detect_silence(unserved, self.client.failure);
+            let silence = baseline.detect_silence(unserved, self.client.last_failure);
             attempts += 1;
             if silence.is_none()
                 || !retries.wait_to_retry(self.supervisor, &cause).await?

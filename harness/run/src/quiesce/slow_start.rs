@@ -84,7 +84,7 @@ impl ReadinessPoller<'_, '_> {
                 break;
             }
         }
-        self.timer.observe_latency(client.latency);
+        self.timer.observe_latency(client.last_latency);
         Ok(())
     }
 
@@ -144,7 +144,7 @@ impl ReadinessPoller<'_, '_> {
                 let reply =
                     self.supervisor.cluster.supervise_during(client.send(node, read)).await??;
                 let (Completion::Fail(error) | Completion::Info(error)) = reply else {
-                    self.timer.observe_latency(client.latency);
+                    self.timer.observe_latency(client.last_latency);
                     return Ok(true);
                 };
                 if read.f == Function::ReadReplica && error.starts_with(NOT_SUPPORTED) {

@@ -16,7 +16,7 @@ use crate::supervisor::Supervisor;
 /// The shortest extension. The harness needs about this long to observe that the cluster has become idle.
 const EXTENSION_MIN: Duration = Duration::from_secs(1);
 /// All extensions together are at most this multiple of the timeout.
-pub(crate) const EXTENSIONS_MAX: u32 = 3;
+pub(crate) const EXTENSION_FACTOR_MAX: u32 = 3;
 
 /// Tracks the extensions that one deadline has been granted.
 pub(crate) struct StallAllowance {
@@ -61,7 +61,7 @@ impl StallAllowance {
 /// Decides what happens when a deadline passes. `period` is the whole wait: `timeout` plus the extensions `granted`.
 fn decide_expiry(timeout: Duration, granted: Duration, period: Period) -> Expiry {
     let uncompensated_stall = period.stall_time.saturating_sub(granted);
-    let available = timeout.saturating_mul(EXTENSIONS_MAX).saturating_sub(granted);
+    let available = timeout.saturating_mul(EXTENSION_FACTOR_MAX).saturating_sub(granted);
     if uncompensated_stall < Period::LOST_MIN {
         Expiry::Missed
     } else if available >= EXTENSION_MIN {

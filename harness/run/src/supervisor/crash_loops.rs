@@ -63,7 +63,7 @@ impl StabilityWatch {
         Ok(is_over)
     }
 
-    fn count_exits(&self, supervisor: &Supervisor<'_>, name: &str) -> usize {
+    fn count_exits_during_wait(&self, supervisor: &Supervisor<'_>, name: &str) -> usize {
         let exits = &supervisor.cluster.nodes()[name].supervision.tolerated_exits;
         exits.iter().filter(|exit| exit.time > self.start).count()
     }
@@ -73,7 +73,7 @@ impl StabilityWatch {
         let exit = supervisor.cluster.nodes()[name].supervision.tolerated_exits.last()?;
         let is_late = exit.time > self.start + supervisor.run.plan.suite.phases.quiesce;
         // One exit is no loop: it may be the late effect of a fault, such as a stale connection.
-        (is_late && self.count_exits(supervisor, name) > 1).then(|| Crash {
+        (is_late && self.count_exits_during_wait(supervisor, name) > 1).then(|| Crash {
             node: name.to_owned(),
             status: format!("{} in a crash loop, while no fault was active", exit.status),
             cause: exit.log_summary.cause.clone(),
@@ -102,7 +102,7 @@ impl StabilityWatch {
         let mut peers = supervisor.cluster.probes();
         peers.retain(|name, _| {
             let dependencies = supervisor.cluster.nodes()[name].launch.depends_on.as_ref();
-            self.count_exits(supervisor, name) == 0
+            self.count_exits_during_wait(supervisor, name) == 0
                 && !dependencies.is_some_and(|names| names.contains_key(&crash.node))
         });
         match catch_up::describe_lagging_node(&catch_up::query_backlogs(&peers).await) {

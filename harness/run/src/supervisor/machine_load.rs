@@ -14,7 +14,7 @@ use crate::history::recorder::Recorder;
 
 pub(crate) struct MachineLoad {
     starvation: Starvation,
-    stall_watch: StallWatch,
+    longest_stall_watch: StallWatch,
     /// Adds up the time lost to starvation and stalls. `None` until the first sample.
     stall_timer: Option<StallTimer>,
     /// The time from the first sample to the last, and how much of it was lost according to `stall_timer`.
@@ -23,10 +23,10 @@ pub(crate) struct MachineLoad {
 }
 
 impl MachineLoad {
-    pub(crate) fn watch() -> MachineLoad {
+    pub(crate) fn start() -> MachineLoad {
         MachineLoad {
             starvation: Starvation::default(),
-            stall_watch: StallWatch::start(),
+            longest_stall_watch: StallWatch::start(),
             stall_timer: None,
             period: Period::default(),
             is_recorded: false,
@@ -44,7 +44,7 @@ impl MachineLoad {
     pub(crate) fn record(&mut self, delays: MachineDelays, recorder: &Recorder) -> Result<()> {
         self.is_recorded = true;
         self.starvation.delays = delays;
-        self.starvation.longest_harness_stall = Some(self.stall_watch.longest());
+        self.starvation.longest_harness_stall = Some(self.longest_stall_watch.longest());
         self.starvation.stall_time = Some(self.period.stall_time);
         recorder.record_note(&self.starvation.to_history_note())
     }

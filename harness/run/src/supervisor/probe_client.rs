@@ -24,9 +24,9 @@ pub(crate) struct ProbeClient {
     timeout: Duration,
     timeout_max: Duration,
     /// The latency of the last successful operation.
-    pub(crate) latency: Duration,
+    pub(crate) last_latency: Duration,
     /// How the last operation failed. The value is meaningless if that operation succeeded.
-    pub(crate) failure: RequestFailure,
+    pub(crate) last_failure: RequestFailure,
     recorder: Recorder,
     /// Whether probes are recorded in the history. Even if they are not, a reply with a corrupt value is recorded.
     pub(crate) is_recording: bool,
@@ -49,8 +49,8 @@ impl ProbeClient {
             connections: BTreeMap::new(),
             timeout: timeouts.fold(run.clients.timeout, Duration::max),
             timeout_max: suite.recovery_timeout() / 4,
-            latency: Duration::ZERO,
-            failure: RequestFailure::ErrorReply,
+            last_latency: Duration::ZERO,
+            last_failure: RequestFailure::ErrorReply,
             recorder: run.recorder.clone(),
             is_recording: false,
         }
@@ -81,13 +81,13 @@ impl ProbeClient {
                 Err(error) => {
                     // A `BrokenClient` is a failure of the client itself, not of the node, and aborts the run.
                     BrokenClient::from_connect_error(&error).cloned().map_or(Ok(()), Err)?;
-                    self.failure = self.classify(start, false);
+                    self.last_failure = self.classify(start, false);
                     return Ok(Completion::Fail(error.to_string()));
                 }
             },
         };
         if client.is_read_only() && !invocation.is_read_only() {
-            self.failure = RequestFailure::ErrorReply;
+            self.last_failure = RequestFailure::ErrorReply;
             return Ok(Completion::Fail("it is a replica".to_owned()));
         }
         let recorder = self.is_recording.then_some(&self.recorder);
@@ -96,7 +96,7 @@ impl ProbeClient {
         recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
         let start = Instant::now();
         let completion = client.invoke(invocation).await;
-        self.failure = self.classify(start, client.is_usable() || client.should_switch_node());
+        self.last_failure = self.classify(start, client.is_usable() || client.should_switch_node());
         apply_completion(&mut event, completion.clone());
         recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
         let corruption = event.error.filter(|error| error.starts_with(CorruptValues::ERROR_PREFIX));
@@ -111,7 +111,7 @@ impl ProbeClient {
         client.fatal_error().cloned().map_or(Ok(()), Err)?;
         // Reuse the connection only after a success, because a new one may work where this one keeps failing.
         if client.is_usable() && matches!(completion, Completion::Ok(..)) {
-            self.latency = start.elapsed();
+            self.last_latency = start.elapsed();
             self.connections.insert(name.clone(), client);
         }
         Ok(completion)

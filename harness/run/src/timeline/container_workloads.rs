@@ -25,7 +25,7 @@ use workloads::test_template::containers::{
 
 use crate::POLL_INTERVAL;
 use crate::supervisor::Supervisor;
-use crate::timeline::template_choice::{TemplateCandidate, TemplateChoice};
+use crate::timeline::template_choice::{ContainerPrograms, TemplateChoice};
 
 /// The workloads that were found in a run's containers after these started.
 #[derive(Default)]
@@ -35,7 +35,7 @@ pub struct ContainerWorkloads {
     pub(crate) not_checked: Vec<String>,
     self_driven: Vec<String>,
     /// Whether any test command runs during the faults: a driver or an `anytime_` command.
-    has_drivers: bool,
+    has_commands_under_faults: bool,
     has_final_checks: bool,
     /// The gaps known at the start: skipped commands, and Antithesis SDK assertions that the harness may not receive.
     gaps: BTreeSet<Undecided>,
@@ -70,7 +70,7 @@ impl ContainerWorkloads {
             }
         }
         let with_commands = candidates.iter().filter(|it| it.commands().next().is_some());
-        for TemplateCandidate { name, .. } in with_commands {
+        for ContainerPrograms { name, .. } in with_commands {
             // The remedy below needs a container. If a node only takes its binary from an image, there is no gap.
             if cluster.node(name)?.launch.container.is_none() {
                 found.not_checked.push(format!("the test commands in the image of {name}"));
@@ -85,7 +85,7 @@ impl ContainerWorkloads {
 
     fn choose_commands(
         &mut self,
-        candidates: &[TemplateCandidate],
+        candidates: &[ContainerPrograms],
         seed: u64,
         manifest: &mut Manifest,
     ) -> Result<()> {
@@ -99,12 +99,12 @@ impl ContainerWorkloads {
             let detail = format!("test commands were skipped: {}", skipped.join(", "));
             self.gaps.insert(Reason::CommandSkipped.because(detail));
         }
-        self.has_drivers = commands.keys().any(|name| runs_under_faults(name));
+        self.has_commands_under_faults = commands.keys().any(|name| runs_under_faults(name));
         self.has_final_checks = commands.keys().any(|name| is_final_check(name));
         // `anytime_` commands generate no load, so without a driver the workload containers must drive themselves.
         let has_load = commands.keys().any(|name| is_driver(name));
         for workload in candidates.iter().filter(|candidate| candidate.is_workload) {
-            if !self.has_drivers {
+            if !self.has_commands_under_faults {
                 let command = Command { container: workload.name.clone(), program: None };
                 commands
                     .insert(format!("parallel_driver_await_reply_to_{}", workload.name), command);
@@ -114,7 +114,7 @@ impl ContainerWorkloads {
             }
         }
         ensure!(
-            self.has_drivers || !self.self_driven.is_empty(),
+            self.has_commands_under_faults || !self.self_driven.is_empty(),
             "`test-template` needs a `directory`: no running container has a driver or an `anytime_` command in {TEMPLATES}"
         );
         manifest.commands = commands;
@@ -136,7 +136,7 @@ impl ContainerWorkloads {
     /// Whether the only workload is self-driven and has exited, so that no more requests will come.
     pub(crate) fn has_workload_exited(&self, supervisor: &mut Supervisor<'_>) -> bool {
         let is_alone = supervisor.run.plan.suite.workloads.len() == 1
-            && !self.has_drivers
+            && !self.has_commands_under_faults
             && !self.self_driven.is_empty();
         is_alone && !self.self_driven.iter().any(|name| supervisor.cluster.is_running(name))
     }
@@ -147,7 +147,7 @@ impl ContainerWorkloads {
         let Supervisor { run, cluster, .. } = supervisor;
         let deadline = Instant::now() + self.timeout;
         for name in &self.self_driven {
-            if self.has_drivers && cluster.local_instance(name)?.is_idle() {
+            if self.has_commands_under_faults && cluster.local_instance(name)?.is_idle() {
                 continue;
             }
             run.progress.set_phase("workload");
@@ -160,7 +160,7 @@ impl ContainerWorkloads {
             let reports = cluster.local_assertions();
             let mut assertions = reports.values().flat_map(Assertions::iter);
             let has_passed = assertions.any(|(_, it)| !it.is_coverage && it.passes > 0);
-            if self.has_drivers || self.has_final_checks || has_passed {
+            if self.has_commands_under_faults || self.has_final_checks || has_passed {
                 run.recorder.record_unchecked(format!(
                     "what {name} checks at its end: it was still running after `seconds`"
                 ))?;
@@ -175,7 +175,7 @@ impl ContainerWorkloads {
 }
 
 /// Returns the nodes that run from images, and a manifest that says how to run commands in them, but lists none yet.
-fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, Manifest)> {
+fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<ContainerPrograms>, Manifest)> {
     let mut candidates = Vec::new();
     let mut manifest = Manifest::default();
     for name in cluster.nodes().keys().cloned().collect_vec() {
@@ -197,7 +197,7 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, 
         // An exited workload container stays a candidate, so that running its commands reports an error.
         let has_ended = !is_workload && !cluster.is_running_or_restarting(&name);
         let programs = programs_of(&node_dir);
-        candidates.push(TemplateCandidate { name, programs, is_workload, has_ended });
+        candidates.push(ContainerPrograms { name, programs, is_workload, has_ended });
     }
     Ok((candidates, manifest))
 }

@@ -52,8 +52,8 @@ struct TimelineRunner<'a, 'r> {
     supervisor: &'a mut Supervisor<'r>,
     machine_load: &'a mut MachineLoad,
     leader_changes: &'a mut LeaderChanges,
-    start: Instant,
-    delay: Duration,
+    clients_started_at: Instant,
+    paused_duration: Duration,
     last_poll: Option<Instant>,
     success_count: u64,
     last_success_at: Instant,
@@ -94,8 +94,8 @@ pub(crate) async fn run_timeline(
         supervisor,
         machine_load,
         leader_changes,
-        start,
-        delay: Duration::ZERO,
+        clients_started_at: start,
+        paused_duration: Duration::ZERO,
         last_poll: None,
         success_count: 0,
         last_success_at: start,
@@ -156,7 +156,7 @@ impl<'r> TimelineRunner<'_, 'r> {
         self.supervisor.cluster.supervise_during(self.workers.finish()).await?
     }
 
-    fn may_extend(&self) -> bool {
+    fn may_extend_run(&self) -> bool {
         let suite = &self.run.plan.suite;
         // The `liveness` checker has its own deadline, which a success during an extension would wrongly satisfy.
         let checkers = plan::suite_checkers(suite, &Budget::default());
@@ -165,7 +165,7 @@ impl<'r> TimelineRunner<'_, 'r> {
 
     /// Keeps the clients running until restarted nodes stay up, because a crash loop may only show under load.
     async fn await_stable_nodes(&mut self) -> Result<()> {
-        if !self.may_extend() || self.supervisor.scheduler.has_overdue_fault() {
+        if !self.may_extend_run() || self.supervisor.scheduler.has_overdue_fault() {
             return Ok(());
         }
         let operations_max = self.run.recorder.counts().invoked + EXTRA_OPERATIONS_MAX;
@@ -184,7 +184,7 @@ impl<'r> TimelineRunner<'_, 'r> {
 
     /// Returns the current time on the timeline.
     fn position(&self) -> Duration {
-        self.start.elapsed().saturating_sub(self.delay)
+        self.clients_started_at.elapsed().saturating_sub(self.paused_duration)
     }
 
     async fn run_steps(&mut self) -> Result<()> {
@@ -238,7 +238,7 @@ impl<'r> TimelineRunner<'_, 'r> {
         while Box::pin(controller.serve(self.supervisor, POLL_INTERVAL)).await? {
             self.poll().await?;
         }
-        self.delay = self.start.elapsed().saturating_sub(position);
+        self.paused_duration = self.clients_started_at.elapsed().saturating_sub(position);
         Ok(())
     }
 
@@ -258,7 +258,7 @@ impl<'r> TimelineRunner<'_, 'r> {
                     .observe_operation_count(self.run.recorder.counts().invoked, self.position());
             }
             let Some(at) = self.timeline.next_step_time() else { return Ok(false) };
-            let due = self.start + self.delay + at;
+            let due = self.clients_started_at + self.paused_duration + at;
             if Instant::now() >= due {
                 return Ok(true);
             }
@@ -270,7 +270,7 @@ impl<'r> TimelineRunner<'_, 'r> {
 
     /// Pauses the timeline for as long as its next step, whose time has come, has to wait for something.
     async fn postpone_next_step(&mut self) -> Result<()> {
-        let (due, earlier_delay, mut was_announced) = (Instant::now(), self.delay, false);
+        let (due, earlier_delay, mut was_announced) = (Instant::now(), self.paused_duration, false);
         while let Some(awaited) = self.wait_reason(due.elapsed())? {
             if due.elapsed() > SILENT_DELAY_MAX && !std::mem::replace(&mut was_announced, true) {
                 self.run.progress.print_note(&format!("the faults wait for {awaited}"));
@@ -280,7 +280,7 @@ impl<'r> TimelineRunner<'_, 'r> {
             if matches!(self.timeline.next_step(), Some(TimelineStep::End(_))) {
                 self.supervisor.scheduler.advance_scenario(&mut self.supervisor.cluster).await?;
             }
-            self.delay = earlier_delay + due.elapsed();
+            self.paused_duration = earlier_delay + due.elapsed();
         }
         Ok(())
     }
@@ -290,11 +290,11 @@ impl<'r> TimelineRunner<'_, 'r> {
         let is_futile = self.workers.is_empty() || self.supervisor.scheduler.has_seen_crash();
         Ok(match self.timeline.next_step() {
             Some(TimelineStep::Phase(Phase::Faults)) => {
-                let awaited = self.warm_up.awaited(waited).filter(|_| !is_futile);
+                let awaited = self.warm_up.describe_awaited(waited).filter(|_| !is_futile);
                 awaited.map(|it| format!("{it} (`timeouts.warm-up`)"))
             }
             Some(TimelineStep::Begin(_) | TimelineStep::Phase(Phase::Over))
-                if !is_futile && self.recovery_gate.is_closed(waited) =>
+                if !is_futile && self.recovery_gate.must_wait(waited) =>
             {
                 Some("the application to serve (`recovery-seconds`)".to_owned())
             }
@@ -337,7 +337,7 @@ impl<'r> TimelineRunner<'_, 'r> {
         if successes > self.success_count {
             (self.success_count, self.last_success_at) = (successes, Instant::now());
         }
-        self.machine_load.sample(self.start.elapsed(), &self.supervisor.cluster);
+        self.machine_load.sample(self.clients_started_at.elapsed(), &self.supervisor.cluster);
         self.supervisor.poll().await?;
         let now = self.position();
         let may_scale =
@@ -349,7 +349,7 @@ impl<'r> TimelineRunner<'_, 'r> {
             // The timeline pauses while the healed nodes restart.
             let start = Instant::now();
             self.supervisor.scheduler.heal_all(&mut self.supervisor.cluster).await?;
-            self.delay += start.elapsed();
+            self.paused_duration += start.elapsed();
             self.quiet_periods.grant()?;
         }
         self.workers.reap_finished()

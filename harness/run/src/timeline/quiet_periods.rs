@@ -17,7 +17,7 @@ use workloads::test_template::{QuietRequest, QuietRequests};
 /// A request waits until a new fault has lasted this long, so that the fault can take effect before it is healed.
 const FAULT_LENGTH_MIN: Duration = Duration::from_secs(1);
 /// The first fault of an entry is postponed by at most this long. If it would have to wait longer, it is cancelled.
-const WAIT_MAX: Duration = Duration::from_mins(2);
+const POSTPONEMENT_MAX: Duration = Duration::from_mins(2);
 
 /// The quiet periods of a run. Dropping this releases all test commands that wait for one.
 pub(crate) struct QuietPeriods {
@@ -69,7 +69,7 @@ impl QuietPeriods {
     pub(crate) fn postpones(&self, fault: &PlannedFault, overdue: Duration) -> bool {
         let left = self.quiet_until.saturating_duration_since(Instant::now());
         let waits = !left.is_zero()
-            && overdue + left < WAIT_MAX
+            && overdue + left < POSTPONEMENT_MAX
             && !self.begun_entries.contains(&fault.spec);
         self.channels().for_each(|channel| channel.hold_commands(waits));
         waits

@@ -14,30 +14,31 @@ use crate::lock;
 
 pub(crate) struct RecoveryGate {
     trackers: Vec<Arc<Mutex<RecoveryTracker>>>,
-    request_timeout: Duration,
+    longest_request_timeout: Duration,
 }
 
 impl RecoveryGate {
     /// Starts to feed the recorded events to the workloads' trackers. *Requires* that no worker has started.
     pub(crate) fn watch(plan: &Plan, recorder: &Recorder) -> RecoveryGate {
-        let mut gate = RecoveryGate { trackers: Vec::new(), request_timeout: Duration::ZERO };
+        let mut gate =
+            RecoveryGate { trackers: Vec::new(), longest_request_timeout: Duration::ZERO };
         for config in &plan.suite.workloads {
             let tracker = config.workload.build().hooks().and_then(RunHooks::recovery_tracker);
             let Some(tracker) = tracker else { continue };
             let tracker = Arc::new(Mutex::new(tracker));
             recorder.add_observer(Arc::<Mutex<RecoveryTracker>>::downgrade(&tracker));
             gate.trackers.push(tracker);
-            gate.request_timeout = gate.request_timeout.max(config.timeout);
+            gate.longest_request_timeout = gate.longest_request_timeout.max(config.timeout);
         }
         gate
     }
 
     /// Whether the next fault or phase, which is already delayed by `waited`, must wait longer. It must while a tracker
     /// has seen neither a recovery nor a lasting outage, but at most for the time that the tracker needs to decide.
-    pub(crate) fn is_closed(&self, waited: Duration) -> bool {
+    pub(crate) fn must_wait(&self, waited: Duration) -> bool {
         self.trackers.iter().any(|tracker| {
             let tracker = lock(tracker);
-            tracker.is_undecided() && waited < tracker.wait_max(self.request_timeout)
+            tracker.is_undecided() && waited < tracker.wait_max(self.longest_request_timeout)
         })
     }
 }

@@ -47,7 +47,7 @@ impl TimelineRunner<'_, '_> {
         // Every fault that simulates a power loss has the tag `InterceptsDisk`.
         let loses_replies =
             run.plan.faults.iter().any(|it| it.act.has_tag(FaultTag::InterceptsDisk));
-        if !(loses_replies && run.plan.suite.expects_recovery() && self.may_extend()) {
+        if !(loses_replies && run.plan.suite.expects_recovery() && self.may_extend_run()) {
             return Ok(());
         }
         while run
@@ -78,7 +78,7 @@ impl TimelineRunner<'_, '_> {
         {
             return Ok(true);
         }
-        let may_extend = self.may_extend();
+        let may_extend = self.may_extend_run();
         let operations_max = self.run.recorder.counts().invoked + EXTRA_OPERATIONS_MAX;
         let mut retries = timer.retries(self.supervisor);
         while !self.supervisor.scheduler.has_seen_crash()

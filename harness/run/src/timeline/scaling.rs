@@ -25,13 +25,13 @@ const CHANGE_WAIT_MAX: Duration = Duration::from_secs(20);
 pub(crate) struct Scaling {
     meter: LoadMeter,
     scaler: Autoscaler,
-    interval: Duration,
+    survey_interval: Duration,
     next_survey: Duration,
     /// The fault phase, as times since the clients started.
     fault_phase: Range<Duration>,
     /// All nodes, in the order in which they join. They leave in reverse order.
     nodes: Vec<String>,
-    load_query: Option<JoinHandle<LoadSurvey>>,
+    pending_survey: Option<JoinHandle<LoadSurvey>>,
     /// The membership change in progress: its fault number, and when it was decided.
     pending_change: Option<(u64, Duration)>,
     /// The fault number for the next change, above those of all planned faults.
@@ -48,12 +48,12 @@ impl Scaling {
         let last_planned_fault = plan.faults.iter().map(|fault| fault.fault).max();
         Some(Scaling {
             meter: LoadMeter::new(nodes.iter().cloned()),
-            interval: policy.every,
+            survey_interval: policy.every,
             scaler: Autoscaler::new(policy),
             next_survey: phases.warm_up,
             fault_phase: phases.warm_up..phases.warm_up + phases.faults,
             nodes,
-            load_query: None,
+            pending_survey: None,
             pending_change: None,
             next_fault: last_planned_fault.unwrap_or(0) + 1,
             entry: plan.suite.faults.len(),
@@ -67,13 +67,19 @@ impl Scaling {
         supervisor: &mut Supervisor<'_>,
     ) -> Result<()> {
         let Supervisor { run, cluster, scheduler, .. } = supervisor;
-        self.follow_change(now, cluster, scheduler).await?;
-        if self.load_query.is_none() && now >= self.next_survey && self.fault_phase.contains(&now) {
+        self.end_change_if_due(now, cluster, scheduler).await?;
+        if self.pending_survey.is_none()
+            && now >= self.next_survey
+            && self.fault_phase.contains(&now)
+        {
             let nodes = cluster.addresses().into_values().collect();
-            self.load_query = Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
-            self.next_survey = now + self.interval;
+            self.pending_survey =
+                Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
+            self.next_survey = now + self.survey_interval;
         }
-        let Some(query) = self.load_query.take_if(|task| task.is_finished()) else { return Ok(()) };
+        let Some(query) = self.pending_survey.take_if(|task| task.is_finished()) else {
+            return Ok(());
+        };
         let mut survey = query.await?;
         if !self.fault_phase.contains(&now) {
             return Ok(());
@@ -95,7 +101,7 @@ impl Scaling {
     }
 
     /// Ends the last change once it is complete, or cancels it if it cannot begin.
-    async fn follow_change(
+    async fn end_change_if_due(
         &mut self,
         now: Duration,
         cluster: &mut Cluster,

@@ -10,7 +10,7 @@ use itertools::Itertools as _;
 use sandbox::antithesis::templates::{Program, TEMPLATES};
 use workloads::test_template::containers::{Command, is_command, runs_under_faults};
 
-pub(crate) struct TemplateCandidate {
+pub(crate) struct ContainerPrograms {
     pub(crate) name: String,
     pub(crate) programs: Vec<Program>,
     /// Whether this is a workload container: a client that tests the other containers.
@@ -28,16 +28,16 @@ pub(crate) struct TemplateChoice {
     pub(crate) skipped: Vec<String>,
 }
 
-impl TemplateCandidate {
+impl ContainerPrograms {
     pub(crate) fn commands(&self) -> impl Iterator<Item = &Program> {
         self.programs.iter().filter(|program| is_command(&program.name))
     }
 }
 
 impl TemplateChoice {
-    pub(crate) fn new(containers: &[TemplateCandidate], seed: u64) -> Result<TemplateChoice> {
+    pub(crate) fn new(containers: &[ContainerPrograms], seed: u64) -> Result<TemplateChoice> {
         let running = containers.iter().filter(|container| !container.has_ended);
-        let runnable = running.flat_map(TemplateCandidate::commands).collect_vec();
+        let runnable = running.flat_map(ContainerPrograms::commands).collect_vec();
         let has_drivers = runnable.iter().any(|command| runs_under_faults(&command.name));
         let eligible = runnable.iter().filter(|it| !has_drivers || runs_under_faults(&it.name));
         let templates: BTreeSet<String> = eligible.map(|it| it.template.clone()).collect();
@@ -69,7 +69,7 @@ impl TemplateChoice {
         Ok(choice)
     }
 
-    fn add_commands(&mut self, containers: &[TemplateCandidate], template: &str) {
+    fn add_commands(&mut self, containers: &[ContainerPrograms], template: &str) {
         let has_one_workload = containers.iter().filter(|it| it.is_workload).count() == 1;
         for container in containers.iter().filter(|container| !container.has_ended) {
             let programs = container.programs.iter().filter(|program| program.template == template);
@@ -90,9 +90,9 @@ impl TemplateChoice {
 mod tests {
     use super::*;
 
-    fn container(name: &str, paths: &[&str]) -> TemplateCandidate {
+    fn container(name: &str, paths: &[&str]) -> ContainerPrograms {
         let parts = paths.iter().map(|it| it.split_once('/').unwrap());
-        TemplateCandidate {
+        ContainerPrograms {
             name: name.to_owned(),
             programs: parts
                 .map(|(template, name)| Program { template: template.into(), name: name.into() })

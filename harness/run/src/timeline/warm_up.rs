@@ -57,7 +57,7 @@ impl WarmUp {
     }
 
     /// Describes what the faults still wait for after `extension` of extra warm-up, or `None` if they may begin.
-    pub(crate) fn awaited(&self, extension: Duration) -> Option<String> {
+    pub(crate) fn describe_awaited(&self, extension: Duration) -> Option<String> {
         let pending = lock(&self.pending);
         // Even after the timeout, wait for a workload's first operation to end, because a test command may take long.
         let is_starting = |it: &PendingWorkload| !it.has_completions && !it.in_flight.is_empty();

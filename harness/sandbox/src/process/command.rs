@@ -25,7 +25,7 @@ impl Drop for KillOnDrop {
 /// Runs `words` on this machine with further environment variables, and returns its standard output.
 ///
 /// *Errors*: it does not end with exit code 0 within `timeout`.
-pub async fn run_with(
+pub async fn run(
     words: &[String],
     environment: &BTreeMap<String, String>,
     timeout: Duration,
@@ -46,7 +46,7 @@ pub async fn run_with(
         .into_owned())
 }
 
-/// Whether an error of [`run_with`] means that the program, or one that its shell called, could not be started.
+/// Whether an error of [`run`] means that the program, or one that its shell called, could not be started.
 /// It reads the message, which is all that arrives from another host.
 pub fn is_start_failure(error: &anyhow::Error) -> bool {
     let message = format!("{error:#}");

@@ -27,7 +27,7 @@ const ATTEMPTS: usize = 3;
 const FINAL_CRASH_ROW: &str = "(the end)";
 
 /// The options for trying all crash points of a plan.
-pub struct Enumeration {
+pub struct CrashPointEnumeration {
     /// Only the first `depth` operations of each shape are tried.
     pub depth: u64,
     /// Which states a crash can leave on the disk.
@@ -49,7 +49,7 @@ pub struct CrashTrial {
     /// The failures that the suite lists as known, summed over all runs of this point.
     known_failures: Option<KnownOutcome>,
     /// How many crash states of the point were tried.
-    pub states: usize,
+    pub states_tried: usize,
 }
 
 /// The results of all crash points that were tried.
@@ -61,7 +61,7 @@ pub struct LiveCrashResults {
     pub trials: Vec<CrashTrial>,
 }
 
-impl Enumeration {
+impl CrashPointEnumeration {
     /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
     pub fn execute(&self, plan: &Plan, results: &mut LiveCrashResults) -> Result<()> {
         let start = Instant::now();
@@ -111,9 +111,9 @@ impl Enumeration {
         let mut trial = self.try_state(plan, number, point, 0)?;
         let state_count = trial.fault.evidence.get(CrashPointAct::STATES).and_then(Value::as_u64);
         while trial.outcome.verdict_ignoring_known() == Verdict::Valid
-            && Some(trial.states as u64) < state_count
+            && Some(trial.states_tried as u64) < state_count
         {
-            let mut next = self.try_state(plan, number, point, trial.states)?;
+            let mut next = self.try_state(plan, number, point, trial.states_tried)?;
             next.known_failures =
                 merge_known(trial.known_failures.iter().chain(&next.known_failures));
             next.not_checked.append(&mut trial.not_checked);
@@ -172,7 +172,7 @@ impl Enumeration {
             known_failures: outcome.known_failures.clone(),
             outcome,
             not_checked,
-            states: state + 1,
+            states_tried: state + 1,
         })
     }
 }

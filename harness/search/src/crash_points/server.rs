@@ -57,7 +57,7 @@ pub(super) struct Server {
     pub(super) findings: Vec<Finding>,
     pub(super) events_before_crash: usize,
     /// The path and events of the recorded history that was read last. Many crash states share one history.
-    recorded: (PathBuf, Vec<Event>),
+    cached_history: (PathBuf, Vec<Event>),
 }
 
 struct ServerSubject {
@@ -84,7 +84,7 @@ pub fn open(plan_text: &str, output_dir: &Path) -> Result<Box<dyn Subject>> {
         timeout: None,
         findings: Vec::new(),
         events_before_crash: 0,
-        recorded: Default::default(),
+        cached_history: Default::default(),
     };
     Ok(Box::new(ServerSubject { server, runtime }))
 }
@@ -140,7 +140,7 @@ impl Server {
     }
 
     async fn check(&mut self, check: &Check) -> Result<Outcome> {
-        let (path, events) = &mut self.recorded;
+        let (path, events) = &mut self.cached_history;
         if *path != check.acknowledged {
             (*path, *events) =
                 (check.acknowledged.clone(), read_history(&check.acknowledged)?.events().to_vec());

@@ -22,7 +22,8 @@ use workloads::{
 /// Process IDs from this one on belong to operations that no generator made, such as setup and final reads.
 const FIRST_EXTRA_PROCESS: u32 = 1 << 30;
 /// Marks a completion that checkers must treat as indeterminate. Generators still see its real result.
-const EXEMPT_ERROR: &str = "not checked, because a restart may read what a kill has left unsynced";
+const UNCHECKED_MARKER: &str =
+    "not checked, because a restart may read what a kill has left unsynced";
 
 pub(super) struct WorkloadClient {
     pub(super) workload: Arc<dyn Workload>,
@@ -39,7 +40,7 @@ pub(super) struct ClientSession {
     /// How many client events this session has added. The disk recorder stamps file operations with this count.
     pub(super) added_events: Arc<AtomicU64>,
     /// The index in `events` at which the final reads begin. `None` before they begin, and again once updates follow.
-    final_reads: Option<usize>,
+    final_reads_start: Option<usize>,
     /// The notes of the final reads, each with the number of client events before it.
     final_notes: Vec<(usize, Event)>,
     /// All other notes, each with the number of client events before it.
@@ -63,7 +64,7 @@ impl ClientSession {
             workloads: clients.workloads.iter().enumerate().map(new_client).collect(),
             events: Vec::new(),
             added_events: Arc::default(),
-            final_reads: None,
+            final_reads_start: None,
             final_notes: Vec::new(),
             notes: Vec::new(),
             timeout: clients.timeout,
@@ -99,12 +100,12 @@ impl ClientSession {
     /// Begins the phase of final reads. Earlier final reads then count as ordinary reads.
     pub(super) fn enter_final_reads(&mut self) {
         self.leave_final_reads();
-        self.final_reads = Some(self.events.len());
+        self.final_reads_start = Some(self.events.len());
         self.add_final_note(Phase { name: Phase::FINAL_READS.to_owned() }.to_event(0));
     }
 
     pub(super) fn leave_final_reads(&mut self) {
-        self.final_reads = None;
+        self.final_reads_start = None;
         self.final_notes.clear();
     }
 
@@ -167,7 +168,7 @@ impl ClientSession {
             let is_acknowledged = reply.kind == Kind::Ok
                 && OperationKind::Update.is_confirmed_by(&request.f, &reply.value);
             if !is_acknowledged || !self.workloads.iter().any(is_update) {
-                reply.error = Some(EXEMPT_ERROR.to_owned());
+                reply.error = Some(UNCHECKED_MARKER.to_owned());
             }
         }
     }
@@ -222,9 +223,9 @@ impl ClientSession {
             let final_notes = self.final_notes.iter().filter(|(position, _)| *position == index);
             events.extend(final_notes.map(|(_, note)| note.clone()));
             // Checkers treat every replica read as a final read, so drop the earlier ones.
-            let is_final = self.final_reads.is_some_and(|first| index >= first);
+            let is_final = self.final_reads_start.is_some_and(|first| index >= first);
             events.extend(next.filter(|it| is_final || it.f != Function::ReadReplica).map(|it| {
-                if it.error.as_deref() != Some(EXEMPT_ERROR) {
+                if it.error.as_deref() != Some(UNCHECKED_MARKER) {
                     return it.clone();
                 }
                 let value = self.events[index.saturating_sub(1)].value.clone();

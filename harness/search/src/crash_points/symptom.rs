@@ -10,7 +10,7 @@ use results::printable::one_line;
 pub(super) const SUMMARY_CHARS: usize = 600;
 
 /// Returns the symptom of wrong or missing data, if a workload's checker has found any.
-pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
+pub(super) fn wrong_data_symptom(findings: &[Finding]) -> Option<Symptom> {
     let invalid: Vec<_> =
         violations(findings).filter(|finding| !is_server_finding(finding)).cloned().collect();
     let first = invalid.first()?;
@@ -26,7 +26,7 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
 
 /// Returns the symptom of a server that stayed unavailable, exited or failed an assertion. The checkers allow a server
 /// to refuse corrupted files. They then report no violation, and the kind is `Detected`: it detected the corruption.
-pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<Symptom> {
+pub(super) fn server_failure_symptom(history: &History, findings: &[Finding]) -> Option<Symptom> {
     let violation = violations(findings).find(|finding| is_server_finding(finding));
     let recovery_error = history.notes_of::<CrashRecovery>().find_map(|note| note.error);
     let summary = recovery_error
@@ -36,7 +36,7 @@ pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<
     Some(Symptom { kind, summary, detail: String::new(), is_wrong_data: false })
 }
 
-pub(super) fn undecided(findings: &[Finding]) -> Option<Symptom> {
+pub(super) fn undecided_symptom(findings: &[Finding]) -> Option<Symptom> {
     let finding = findings.iter().find(|finding| finding.verdict() == Verdict::Unknown)?;
     let summary = one_line(&format!("{}: {}", finding.checker, finding.summary), SUMMARY_CHARS);
     let kind = SymptomKind::Undecided(finding.undecided.first()?.reason);

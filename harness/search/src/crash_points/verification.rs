@@ -79,8 +79,8 @@ impl Server {
         let history = self.update_findings()?;
         let prefixed = |it: Symptom| Symptom { summary: prefix.to_owned() + &it.summary, ..it };
         let has_timed_out = matches!(early_stop, Some(CheckStopped::TimedOut(_)));
-        let failure = symptom::server_failure(&history, &self.findings);
-        if let Some(mut wrong) = symptom::wrong_data(&self.findings) {
+        let failure = symptom::server_failure_symptom(&history, &self.findings);
+        if let Some(mut wrong) = symptom::wrong_data_symptom(&self.findings) {
             if matches!(early_stop, Some(CheckStopped::MissingData)) {
                 wrong.kind = SymptomKind::Timeout;
             }
@@ -93,7 +93,7 @@ impl Server {
             return Ok(Some(prefixed(wrong)));
         }
         let Some(mut failure) = failure else {
-            return Ok(symptom::undecided(&self.findings).map(prefixed));
+            return Ok(symptom::undecided_symptom(&self.findings).map(prefixed));
         };
         if has_timed_out && failure.kind == SymptomKind::Violation {
             failure.kind = SymptomKind::Timeout;
@@ -125,7 +125,7 @@ impl Server {
         if steps == Steps::All {
             // Check before writing, because an update could overwrite the evidence of a lost write.
             self.update_findings()?;
-            ensure!(symptom::wrong_data(&self.findings).is_none(), CheckStopped::WrongData);
+            ensure!(symptom::wrong_data_symptom(&self.findings).is_none(), CheckStopped::WrongData);
         }
         if steps == Steps::RecoverAndWrite {
             // Flush the recording of file operations, so that it separates the recovery from the writes below.

@@ -16,7 +16,7 @@ use super::space::Recipe;
 /// The share of runs that are generated from scratch and not by mutation, because not every bug is near a mark.
 const FRESH_RATIO: f64 = 0.5;
 /// Mutation starts only after this many runs have ended, because at first every mark is rare.
-const RUNS_MIN: u64 = 20;
+const RUNS_BEFORE_MUTATION: u64 = 20;
 /// Each mark keeps the recipes of this many of the latest runs that reached it.
 const RECIPES_MAX: usize = 4;
 /// Limits the number of marks, because log lines with random words would add marks without end.
@@ -82,7 +82,7 @@ impl Corpus {
 
     /// Returns the recipe to mutate for the next run, or `None` to generate that run from scratch.
     pub(super) fn choose_parent(&mut self, rng: &mut ChaCha8Rng) -> Option<&Recipe> {
-        if self.runs < RUNS_MIN || rng.random_bool(FRESH_RATIO) {
+        if self.runs < RUNS_BEFORE_MUTATION || rng.random_bool(FRESH_RATIO) {
             return None;
         }
         // Only marks that fewer than half of the runs reach are candidates: the others need no special recipe.

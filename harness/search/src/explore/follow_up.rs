@@ -10,7 +10,7 @@ use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
 use super::Explorer;
-use crate::shrink::{ShrinkOptions, TargetAnomaly, describe_faults, describe_operations};
+use crate::shrink::{AnomalyFilter, ShrinkOptions, describe_faults, describe_operations};
 
 /// The number of replays that decide whether a plan reproduces the bug.
 const REPLAYS: usize = 3;
@@ -93,7 +93,7 @@ fn shrink_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),
         executor: explorer.executor.clone(),
     };
-    let wanted = TargetAnomaly { checker: None, signature: Some(signature(bug)) };
+    let wanted = AnomalyFilter { checker: None, signature: Some(signature(bug)) };
     let plan = shrink.run(read_plan(&run.plan())?, &run, wanted, &|_| {})?.plan;
     Ok(FollowUp::Shrunk(format!("to {}, {}", describe_operations(&plan), describe_faults(&plan))))
 }

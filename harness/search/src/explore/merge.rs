@@ -18,7 +18,7 @@ use results::explore::Bug;
 use super::shard::copy_run;
 use super::{ExplorationState, Explorer};
 
-const DIRECTORY: &str = "explore";
+const SUBDIRECTORY_PREFIX: &str = "explore";
 
 /// The saved explorations to merge, grouped by the hash of their search space (the suites and faults that they try).
 #[derive(Default)]
@@ -42,8 +42,8 @@ impl ExplorationShards {
     /// Reads the explorations in `directory` and its `explore*` subdirectories. Returns an error for each corrupt one.
     pub fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
         let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-        let entries =
-            entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(DIRECTORY));
+        let entries = entries
+            .filter(|entry| entry.file_name().to_string_lossy().starts_with(SUBDIRECTORY_PREFIX));
         let directories = entries.map(|entry| entry.path()).sorted().chain([directory.to_owned()]);
         let directories = directories.filter(|path| path.join(ExplorationState::FILE).exists());
         directories.filter_map(|home| self.add_state(home).err()).collect()
@@ -79,8 +79,11 @@ impl ExplorationShards {
     /// Writes each merged exploration below `directory`. `command` is the program name for commands shown to the user.
     pub fn merge_into(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
         let merge_group = |(number, group): (usize, ShardGroup)| {
-            let name =
-                if number == 1 { DIRECTORY.to_owned() } else { format!("{DIRECTORY}-{number}") };
+            let name = if number == 1 {
+                SUBDIRECTORY_PREFIX.to_owned()
+            } else {
+                format!("{SUBDIRECTORY_PREFIX}-{number}")
+            };
             ensure_unused(directory, &name)?;
             let explorer = Explorer {
                 directory: directory.join(name),

@@ -64,7 +64,7 @@ impl ExplorationState {
     pub fn load(home: &Path, generate: SuiteGenerator) -> Result<ExplorationState> {
         let mut state = ExplorationState::read(home)?;
         state.space.validate(generate)?;
-        migration::add_signatures(&mut state.results.bugs, home);
+        migration::add_first_run_symptoms(&mut state.results.bugs, home);
         Ok(state)
     }
 

@@ -34,14 +34,14 @@ pub(crate) fn migrate(state: &mut Value) -> Result<()> {
 }
 
 /// Fills in `first_run` (the symptoms of a bug's first failing run) where it is missing, from the run in `home`.
-pub(crate) fn add_signatures(bugs: &mut [Bug], home: &Path) {
+pub(crate) fn add_first_run_symptoms(bugs: &mut [Bug], home: &Path) {
     for bug in bugs.iter_mut().filter(|bug| bug.first_run.is_empty()) {
-        add_signature(bug, &home.join(&bug.directory));
+        recompute_symptoms(bug, &home.join(&bug.directory));
     }
 }
 
 /// Recomputes the bug's symptoms, and its fingerprint (a hash of the first). Works even if its run is gone.
-fn add_signature(bug: &mut Bug, run_path: &Path) {
+fn recompute_symptoms(bug: &mut Bug, run_path: &Path) {
     let run = RunDirectory::open(run_path).ok();
     let history = run.as_ref().and_then(|run| results::load_history(&run.history()).ok());
     let plan = run.as_ref().and_then(|run| read_plan(&run.plan()).ok());

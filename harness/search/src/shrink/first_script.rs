@@ -10,7 +10,7 @@ use results::KeyContext;
 use workloads::{Protocol, WorkloadSpec};
 
 use super::run_script::RunScript;
-use super::{COPIES, Shrinker};
+use super::{SCRIPT_COPIES, Shrinker};
 
 const COUNTEREXAMPLES_MAX: usize = 6;
 /// The longest idle period that is kept in a script that runs without copies.
@@ -44,7 +44,7 @@ impl Shrinker<'_> {
             (self.copies, self.requires_all_runs) = (1, true);
             let least_racy = counterexamples
                 .iter()
-                .sorted_by_key(|script| Reverse(script.race_margin().min(IDLE_MAX)));
+                .sorted_by_key(|script| Reverse(script.min_distance_to_fault().min(IDLE_MAX)));
             let mut short = least_racy.take(3).map(|script| script.with_idle_limit(IDLE_MAX));
             if let Some(found) = short.find(|script| self.script_reproduces(script) == Some(true)) {
                 return Some(found);
@@ -55,7 +55,7 @@ impl Shrinker<'_> {
             let abandons_updates =
                 !starts_processes && script.operations.iter().any(|op| op.is_abandoned);
             let more_copies = abandons_updates.then_some(ABANDONING_COPIES);
-            for copies in [COPIES].into_iter().chain(more_copies) {
+            for copies in [SCRIPT_COPIES].into_iter().chain(more_copies) {
                 self.copies = copies;
                 if self.script_reproduces(&script) == Some(true) {
                     return Some(script);

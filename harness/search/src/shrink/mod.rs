@@ -52,7 +52,7 @@ const IDLE_LIMITS: [Duration; 4] = [
 ];
 
 /// Number of copies of a script that run at once if a single one does not show the anomaly.
-const COPIES: u32 = 20;
+const SCRIPT_COPIES: u32 = 20;
 
 /// The parameters of shrinking.
 #[derive(Clone, Debug)]
@@ -73,14 +73,14 @@ pub struct ShrinkOptions {
 
 /// A filter that selects which anomaly of a run to shrink. A field that is `None` matches every anomaly.
 #[derive(Clone, Copy, Debug)]
-pub struct TargetAnomaly<'w> {
+pub struct AnomalyFilter<'w> {
     /// The checker that reported the anomaly.
     pub checker: Option<&'w str>,
     /// The kind of anomaly.
     pub signature: Option<&'w Signature>,
 }
 
-impl TargetAnomaly<'_> {
+impl AnomalyFilter<'_> {
     /// Returns the first of `all` that matches this filter, if possible one that the `preferred` checker reported.
     fn select<'s>(self, all: &'s [Signature], preferred: Option<&str>) -> Option<&'s Signature> {
         let wanted = all.iter().filter(|own| {
@@ -116,13 +116,13 @@ struct Shrinker<'s> {
     /// did so as a single copy: shrinking must not turn that into a race, since no other copies would make it reliable.
     requires_all_runs: bool,
     halved_plan: Option<Plan>,
-    report: &'s dyn Fn(&str),
+    print_progress: &'s dyn Fn(&str),
     /// Each candidate, with the number of its runs that showed the anomaly.
     tried: Vec<(Plan, usize)>,
     /// The content that an earlier search left in the output file. `save` backs it up before overwriting the file.
     earlier_result: Cell<Option<Vec<u8>>>,
     /// A harness error or a cancellation, which stops the search.
-    failure: Option<anyhow::Error>,
+    harness_error: Option<anyhow::Error>,
 }
 
 impl ShrinkOptions {
@@ -131,7 +131,7 @@ impl ShrinkOptions {
         &self,
         mut plan: Plan,
         directory: &RunDirectory,
-        wanted: TargetAnomaly<'_>,
+        wanted: AnomalyFilter<'_>,
         report: &dyn Fn(&str),
     ) -> Result<SmallestPlan> {
         plan.suite.pcap = false;
@@ -158,13 +158,13 @@ impl ShrinkOptions {
             options: self,
             plan,
             signature: kind,
-            copies: COPIES,
+            copies: SCRIPT_COPIES,
             requires_all_runs: false,
             halved_plan: None,
-            report,
+            print_progress: report,
             tried: Vec::new(),
             earlier_result: Cell::new(earlier_result),
-            failure: None,
+            harness_error: None,
         };
         if !self.was_replayed {
             shrinker.measure(&shrinker.plan.clone(), 1);
@@ -175,7 +175,7 @@ impl ShrinkOptions {
             shrinker.minimize(&history, &anomalies)
         };
         // Keep the scratch directory after a harness error, because the message refers to files in it.
-        if shrinker.failure.as_ref().is_none_or(anyhow::Error::is::<Cancelled>) {
+        if shrinker.harness_error.as_ref().is_none_or(anyhow::Error::is::<Cancelled>) {
             let _ = fs::remove_dir_all(&self.scratch);
         }
         // This fails, as intended, if another search still uses the directory.
@@ -207,15 +207,15 @@ impl Shrinker<'_> {
                 (&self.signature, self.tried.len() * self.options.runs_per_candidate);
             let option =
                 if Instant::now() < self.options.deadline { "--times" } else { "--time-limit" };
-            return Err(self.failure.unwrap_or_else(|| {
+            return Err(self.harness_error.unwrap_or_else(|| {
                 anyhow!("{kind} was not reproduced in {runs} runs; raise {option}")
             }));
         };
-        if let Some(why) = &self.failure {
-            (self.report)(&format!("stopped early: {why:#}"));
+        if let Some(why) = &self.harness_error {
+            (self.print_progress)(&format!("stopped early: {why:#}"));
         }
         if plan == self.plan {
-            (self.report)("no smaller plan has failed, so the result is the whole plan");
+            (self.print_progress)("no smaller plan has failed, so the result is the whole plan");
         }
         self.save(&plan)?;
         Ok(SmallestPlan { rate: self.repro_rate(&plan), plan, signature: self.signature })
@@ -354,7 +354,7 @@ mod tests {
             .map(|(checker, anomaly)| Signature::new(checker, anomaly));
         let chosen = |checker, anomaly: Option<&str>, preferred| {
             let signature = kinds.iter().find(|it| Some(&*it.anomaly) == anomaly);
-            TargetAnomaly { checker, signature }
+            AnomalyFilter { checker, signature }
                 .select(&kinds, preferred)
                 .map(|kind| kind.anomaly.as_str())
         };

@@ -36,14 +36,14 @@ impl Shrinker<'_> {
     pub(super) fn reproduces_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
         let is_reproduced = self.measure(plan, runs)?;
         if is_reproduced && self.halved_if_better(&plan.faults).is_none() {
-            self.save(plan).map_err(|error| self.failure = Some(error)).ok()?;
+            self.save(plan).map_err(|error| self.harness_error = Some(error)).ok()?;
         }
         Some(is_reproduced)
     }
 
     /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` after the deadline or an error.
     pub(super) fn measure(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
-        if self.failure.is_some() || Instant::now() >= self.options.deadline {
+        if self.harness_error.is_some() || Instant::now() >= self.options.deadline {
             return None;
         }
         if configuration::sequence(&plan.suite, &plan.faults).is_err() {
@@ -53,12 +53,12 @@ impl Shrinker<'_> {
         let (number, runs) = (self.tried.len() + 1, self.options.runs_per_candidate);
         let scratch = self.options.scratch.join(number.to_string());
         let result = self.options.executor.count_anomaly(plan, &self.signature, runs, &scratch);
-        let shown = result.map_err(|error| self.failure = Some(error)).ok()?;
+        let shown = result.map_err(|error| self.harness_error = Some(error)).ok()?;
         self.tried.push((plan.clone(), shown));
         let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
         let (operations, faults) = (describe_operations(plan), describe_faults(plan));
         let line = format!("{number:>3}  {operations}, {faults}: {verdict} ({shown} of {runs})");
-        (self.report)(&line);
+        (self.print_progress)(&line);
         Some(shown >= needed)
     }
 
@@ -84,7 +84,7 @@ impl Shrinker<'_> {
             let mut backups = (1..u32::MAX).map(|n| out.with_extension(format!("{n}.yaml")));
             let backup = backups.find(|path| !path.exists()).expect("a name is free");
             results::write_atomically(&backup, &earlier)?;
-            (self.report)(&format!("the earlier result is now {}", backup.display()));
+            (self.print_progress)(&format!("the earlier result is now {}", backup.display()));
         }
         let created = out.parent().map_or(Ok(()), fs::create_dir_all);
         let written = created.and_then(|()| fs::write(out, text));

@@ -98,7 +98,7 @@ impl RunScript {
 
     /// Returns the least time between the start of an operation and the start or end of a fault. The smaller it is, the
     /// likelier a replay is to swap the two.
-    pub(super) fn race_margin(&self) -> Duration {
+    pub(super) fn min_distance_to_fault(&self) -> Duration {
         let fault_times = self.faults.iter().flat_map(|fault| [fault.at, fault.end()]);
         let distances = fault_times
             .flat_map(|time| self.operations.iter().map(move |op| op.began.abs_diff(time)));

@@ -16,7 +16,7 @@ use super::run_script::with_faults;
 use super::{Shrinker, is_valid};
 
 /// The longest warm-up and recovery of an excerpt.
-const PHASE_MAX: Duration = Duration::from_secs(1);
+const EXCERPT_PHASE_MAX: Duration = Duration::from_secs(1);
 /// The duration of a short excerpt. It gives a race several chances to recur, yet costs little more than a cluster's
 /// start.
 const SHORT_EXCERPT: Duration = Duration::from_secs(13);
@@ -55,7 +55,7 @@ impl Shrinker<'_> {
                         .then(|| without_step(&plan, fault, index));
                     match candidate.filter(|plan| self.reproduces_twice(plan)) {
                         Some(smaller) => {
-                            (self.report)(&format!("     dropped {}", json!(step)));
+                            (self.print_progress)(&format!("     dropped {}", json!(step)));
                             plan = smaller;
                         }
                         None => index += 1,
@@ -76,7 +76,7 @@ impl Shrinker<'_> {
                 break;
             }
             if batch > 1 && reproduced * 2 > runs || is_last && reproduced * 2 >= runs {
-                return self.save(plan).map_err(|error| self.failure = Some(error)).is_ok();
+                return self.save(plan).map_err(|error| self.harness_error = Some(error)).is_ok();
             }
         }
         false
@@ -109,12 +109,13 @@ fn excerpts(plan: &Plan, injected: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     let variants = [(first, round.number), (short, round.number), (short, None), (short * 2, None)];
     for (lasting, number) in variants {
         let act = Act::new::<Scenario>(ScenarioAct { round: act.round.or(number), ..act.clone() });
-        let (at, lasting) = (plan.suite.phases.warm_up.min(PHASE_MAX), lasting.min(fault.lasting));
+        let (at, lasting) =
+            (plan.suite.phases.warm_up.min(EXCERPT_PHASE_MAX), lasting.min(fault.lasting));
         let scenario = PlannedFault { at, lasting, after_operations: None, act, ..fault.clone() };
         let mut excerpt = with_faults(plan.clone(), &[scenario]);
         let phases = &mut excerpt.suite.phases;
         (phases.warm_up, phases.faults, phases.recovery) =
-            (at, lasting, phases.recovery.min(PHASE_MAX));
+            (at, lasting, phases.recovery.min(EXCERPT_PHASE_MAX));
         if !excerpts.contains(&excerpt) {
             excerpts.push(excerpt);
         }

@@ -40,7 +40,7 @@ pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
         Ok(std::path::absolute(path)?)
     });
     let includes: Result<Vec<_>> = absolute_paths.collect();
-    let recorded = RecordedRun::open(&arguments.run, UnpackLocation::Temporarily)?;
+    let recorded = RecordedRun::open(&arguments.run, UnpackLocation::TemporaryDirectory)?;
     let name = recorded.bundle_name()?;
     let secret_scanner = recorded.register_secrets()?;
     let mut bundle = recorded.to_bundle(&includes.map_err(Failure::usage)?, arguments.recording)?;

@@ -86,7 +86,7 @@ pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
         .with_context(|| format!("failed to read {}", run.events().display()))
         .map_err(Failure::usage)?;
     let filter = arguments.filter(&run, &history, &events).map_err(Failure::usage)?;
-    if !events.has_journal() {
+    if !events.has_log_times() {
         print_error(
             "note: this run has not recorded the times of its logs; read them in nodes/*/node.log",
         );

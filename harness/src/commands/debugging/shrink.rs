@@ -11,7 +11,7 @@ use plan::words::duration_or_seconds;
 use results::batch::Run;
 use results::{Bundle, shell_word};
 use search::shrink::{
-    NoViolation, ShrinkOptions, SmallestPlan, TargetAnomaly, describe_faults, describe_operations,
+    AnomalyFilter, NoViolation, ShrinkOptions, SmallestPlan, describe_faults, describe_operations,
 };
 use store_cli::{Failure, OutputGuard};
 
@@ -89,7 +89,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         output_file: out.clone(),
         executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
-    let anomaly = TargetAnomaly { checker: arguments.checker.as_deref(), signature: None };
+    let anomaly = AnomalyFilter { checker: arguments.checker.as_deref(), signature: None };
     let result = shrinker.run(plan, &directory, anomaly, &print_error);
     let SmallestPlan { plan, signature, rate } = result.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }

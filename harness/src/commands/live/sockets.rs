@@ -45,7 +45,7 @@ impl SocketDirectory {
     /// Creates the socket `name`, and returns its name too. Without a name, it tries `default`, `default-2` and so on.
     pub(super) fn bind(&self, name: Option<&str>, default: &str) -> Result<(String, UnixListener)> {
         let _lock = self.lock()?;
-        let taken = self.remove_stale()?;
+        let taken = self.list_running_and_remove_stale()?;
         let stem: String = default.chars().take(NAME_BYTES_MAX - NUMBER_SUFFIX_BYTES).collect();
         let numbered = (2..taken.len() + 2).map(|number| format!("{stem}-{number}"));
         let free = std::iter::once(stem.clone()).chain(numbered).find(|name| !taken.contains(name));
@@ -65,7 +65,7 @@ impl SocketDirectory {
     /// Returns the names of the running clusters, and removes stale sockets.
     pub(super) fn running(&self) -> Result<Vec<String>> {
         let _lock = self.lock()?;
-        self.remove_stale()
+        self.list_running_and_remove_stale()
     }
 
     /// Locks the directory. Otherwise another process could remove a new socket as stale between `bind` and `listen`.
@@ -74,7 +74,7 @@ impl SocketDirectory {
         lock.lock().map(|()| lock)
     }
 
-    fn remove_stale(&self) -> Result<Vec<String>> {
+    fn list_running_and_remove_stale(&self) -> Result<Vec<String>> {
         let mut running = Vec::new();
         for entry in fs::read_dir(self.address("."))? {
             let entry = entry?;

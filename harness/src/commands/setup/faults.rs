@@ -107,7 +107,7 @@ fn markdown() -> String {
         faults_without("at-once"),
         faults_without("nodes"),
     );
-    catalogue().fold(preface, |page, entry| page + &section(entry))
+    catalogue().fold(preface, |page, entry| page + &markdown_section(entry))
 }
 
 /// Whether `parameter` is `nodes` or `at-once` with its usual text, that of `kill`. The page on suites documents those.
@@ -118,7 +118,7 @@ fn is_common(parameter: &FaultParameter) -> bool {
         && common.any(|other| other.description == parameter.description)
 }
 
-fn section(entry: &CatalogueEntry) -> String {
+fn markdown_section(entry: &CatalogueEntry) -> String {
     let CatalogueEntry { effect, parameters, evidence, example, .. } = entry;
     let kind = entry.kind;
     // If an earlier fault has the same evidence, link to it instead of repeating the text.

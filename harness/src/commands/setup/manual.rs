@@ -42,7 +42,7 @@ pub(crate) fn completions(
 }
 
 /// Renames each page's EXTRA section (clap's `after_help`) to NOTES, and adds `.nf` so that `man` does not reflow it.
-fn keep_tables(directory: &Path) -> io::Result<()> {
+fn preserve_notes_layout(directory: &Path) -> io::Result<()> {
     for page in fs::read_dir(directory)? {
         let path = page?.path();
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
@@ -59,7 +59,7 @@ pub(crate) fn man(arguments: &ManArguments, command: Command) -> Result<u8, Fail
     let directory = &arguments.directory;
     let written = fs::create_dir_all(directory)
         .and_then(|()| clap_mangen::generate_to(command, directory))
-        .and_then(|()| keep_tables(directory));
+        .and_then(|()| preserve_notes_layout(directory));
     written
         .with_context(|| format!("failed to write man pages to {}", directory.display()))
         .map_err(Failure::harness)?;

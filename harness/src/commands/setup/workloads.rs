@@ -26,10 +26,10 @@ pub(crate) fn workloads(arguments: &WorkloadsArguments) -> Result<u8, Failure> {
         let names = all.iter().map(Entry::name).join(", ");
         Failure::usage(anyhow!("there is no workload `{name}`; available: {names}"))
     })?;
-    print_text((summary(entry) + &options(entry)).trim_end()).map(|()| 0)
+    print_text((summary(entry) + &format_options(entry)).trim_end()).map(|()| 0)
 }
 
-fn options(entry: &Entry) -> String {
+fn format_options(entry: &Entry) -> String {
     let settings = SchemaSettings::default().with(|settings| settings.inline_subschemas = true);
     let schema = entry.schema(&mut settings.into_generator()).to_value();
     let options = schema["properties"].as_object().into_iter().flatten();

@@ -50,7 +50,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         let dir = file.iter().filter_map(|file| file.parent());
         let shard_errors = dir.flat_map(|dir| explorations.add(&Path::new(".").join(dir)));
         let errors: Vec<_> = shard_errors.map(Err).collect();
-        for record in errors.into_iter().chain([file.and_then(|file| read(&file))]) {
+        for record in errors.into_iter().chain([file.and_then(|file| read_record(&file))]) {
             merged.merge_from(record.unwrap_or_else(|error| {
                 let note = format!("Not merged: {}.", format_error_chain(&error));
                 BatchRecord { unread: vec![note], ..BatchRecord::default() }
@@ -97,7 +97,7 @@ fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
     }
 }
 
-fn read(file: &Path) -> Result<BatchRecord> {
+fn read_record(file: &Path) -> Result<BatchRecord> {
     let directory = file.parent().unwrap_or(file);
     let parsed = || BatchRecord::parse(&String::from_utf8(decoding::read(file)?)?, directory);
     parsed().with_context(|| format!("failed to read {}", file.display()))

@@ -185,7 +185,8 @@ pub(super) fn inline_yaml(value: &Value) -> String {
     match value {
         Value::Array(items) => format!("[{}]", items.iter().map(inline_yaml).join(", ")),
         Value::Object(fields) => {
-            let mut fields = fields.iter().map(|(key, value)| format!("{key}: {}", inline_yaml(value)));
+            let mut fields =
+                fields.iter().map(|(key, value)| format!("{key}: {}", inline_yaml(value)));
             format!("{{ {} }}", fields.join(", "))
         }
         other => other.to_string(),

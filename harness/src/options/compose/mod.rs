@@ -55,7 +55,7 @@ pub(crate) fn survey(file: &str) -> Result<Survey> {
 }
 
 pub(crate) fn survey_with_overrides(file: &str, overrides: Vec<String>) -> Result<Survey> {
-    let survey = Survey::with_overrides(file, overrides).with_context(|| file.to_owned())?;
+    let survey = Survey::read(file, overrides).with_context(|| file.to_owned())?;
     ensure!(
         !survey.project.nodes().is_empty(),
         "{file}: no service is left to inject faults into. {}",

@@ -17,7 +17,7 @@ use crate::output::print_error;
 
 #[derive(Clone, Copy)]
 pub(crate) enum UnpackLocation<'a> {
-    Temporarily,
+    TemporaryDirectory,
     /// Unpacks into `bundles/` below this directory and keeps the files, because the new reports refer to them.
     KeepUnder(&'a Path),
 }
@@ -68,7 +68,7 @@ impl RecordedRun {
 
     fn open_archive(path: &Path, unpack: UnpackLocation<'_>) -> Result<RecordedRun> {
         let parent = match unpack {
-            UnpackLocation::Temporarily => env::temp_dir(),
+            UnpackLocation::TemporaryDirectory => env::temp_dir(),
             UnpackLocation::KeepUnder(runs) => runs.join("bundles"),
         };
         fs::create_dir_all(&parent)

@@ -196,7 +196,7 @@ impl Reporter {
     /// Writes and prints the result of the command, whose work has returned `result`.
     pub(super) fn finish(mut self, result: Result<u8, Failure>) -> Result<u8, Failure> {
         self.record_exit_status(&result);
-        let record = self.recorder.record();
+        let record = self.recorder.to_record();
         let report = record.report();
         let code = match &result {
             // `check` goes on after a file that it cannot read, and has printed the error.
@@ -269,7 +269,7 @@ impl Reporter {
 
     /// Adds a case with the command's `verdict` if no case shows it yet, so that the reports agree with the exit code.
     fn ensure_case_for(&mut self, verdict: Verdict, message: Option<String>) {
-        let report = self.recorder.record().report();
+        let report = self.recorder.to_record().report();
         let (is_shown, default_message) = match verdict {
             Verdict::Valid => (!report.runs.is_empty(), ""),
             Verdict::Unknown => (

@@ -15,10 +15,10 @@ use results::sweep::dynamo::Datacentre;
 
 use super::{DynamoTable, SweepSubject};
 
-const REPLICAS: u8 = 3;
+const DEFAULT_REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;
-const DELAY: Duration = Duration::from_millis(5);
-const WAN_DELAY: Duration = Duration::from_millis(30);
+const DEFAULT_DELAY: Duration = Duration::from_millis(5);
+const DEFAULT_WAN_DELAY: Duration = Duration::from_millis(30);
 /// Measurements ignore a short margin at the end of each fault. This limit keeps a round trip within that margin.
 const MEAN_DELAY_MAX: Duration = Duration::from_millis(50);
 const WAN_DELAY_MAX: Duration = Duration::from_millis(100);
@@ -49,15 +49,16 @@ impl DynamoTable {
         let mut suite = subject.parse(&values)?;
         let has_keyspaces = suite.cluster.supports(Capability::Placement);
         let suite_n = n_variable.and_then(|text| text.parse().ok());
-        let wanted_n = requested.or(suite_n).or((!subject.is_user_suite).then_some(REPLICAS));
-        self.place_nodes(&mut suite, subject, wanted_n.unwrap_or(REPLICAS))?;
+        let wanted_n =
+            requested.or(suite_n).or((!subject.is_user_suite).then_some(DEFAULT_REPLICAS));
+        self.place_nodes(&mut suite, subject, wanted_n.unwrap_or(DEFAULT_REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
         let nodes = suite.client_nodes().len();
         // With keyspaces, each data centre holds up to N replicas. Other targets spread N over all data centres.
         let (configured_n, by_datacentre) = if has_keyspaces {
             let first_n = suite.cluster.keyspaces.values().next().map(|keyspace| keyspace.n);
-            let n = wanted_n.map(usize::from).or(first_n).unwrap_or(REPLICAS.into());
+            let n = wanted_n.map(usize::from).or(first_n).unwrap_or(DEFAULT_REPLICAS.into());
             (n, datacentres.values().map(|nodes| nodes.len().min(n)).collect_vec())
         } else {
             let n = set_replicas(&mut suite, wanted_n.map(usize::from))?;
@@ -101,7 +102,8 @@ impl DynamoTable {
 
     fn impair_links(&self, suite: &mut Suite) -> Result<()> {
         let cluster = &mut suite.cluster;
-        let default_lan = Impairment { delay: DELAY, tail: DELAY, ..Impairment::default() };
+        let default_lan =
+            Impairment { delay: DEFAULT_DELAY, tail: DEFAULT_DELAY, ..Impairment::default() };
         let lan = cluster.lan.get_or_insert(default_lan);
         lan.delay = self.delay.unwrap_or(lan.delay);
         lan.tail = self.tail.unwrap_or(lan.tail);
@@ -118,8 +120,9 @@ impl DynamoTable {
             ensure!(self.wan.is_none(), "--wan needs --datacentres, or a suite that has several");
             return Ok(());
         }
-        let wan =
-            cluster.wan.get_or_insert(Impairment { delay: WAN_DELAY, ..Impairment::default() });
+        let wan = cluster
+            .wan
+            .get_or_insert(Impairment { delay: DEFAULT_WAN_DELAY, ..Impairment::default() });
         wan.delay = self.wan.unwrap_or(wan.delay);
         ensure!(
             wan.delay.saturating_add(wan.tail) <= WAN_DELAY_MAX,

@@ -29,7 +29,7 @@ pub use self::subject::SweepSubject;
 use super::{Fault, Grid};
 
 /// Default operations per second of each setting on a lightweight target, such as the bundled store.
-const RATE: u32 = 100;
+const LIGHTWEIGHT_RATE: u32 = 100;
 /// Default operations per second of each setting on other (external) targets, which need several times the CPU.
 const EXTERNAL_RATE: u32 = 16;
 /// The default for external targets is lowered so that all settings together stay within this rate.
@@ -195,7 +195,7 @@ impl Experiments<'_> {
 
     fn rate(&self) -> u32 {
         let count = self.level_pairs().len();
-        let default_rate = if self.is_lightweight() { RATE } else { EXTERNAL_RATE };
+        let default_rate = if self.is_lightweight() { LIGHTWEIGHT_RATE } else { EXTERNAL_RATE };
         let total = self.quorums.rate.unwrap_or(EXTERNAL_TOTAL_RATE_MAX);
         self.options.rate.unwrap_or(default_rate.min(total / count.max(1) as u32).max(2))
     }

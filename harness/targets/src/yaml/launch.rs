@@ -66,7 +66,7 @@ impl YamlTarget {
     }
 
     /// Whether `{{program}}` affects how `node` starts, so that an upgrade can replace its binary.
-    pub(super) fn starts_program(&self, node: &str) -> bool {
+    pub(super) fn has_replaceable_program(&self, node: &str) -> bool {
         let launch = |program| {
             let launch = self.render_launch(self.example_variables(node), program).ok()?;
             Some(Launch { program: None, version: Vec::new(), ..launch })

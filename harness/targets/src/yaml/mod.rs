@@ -176,7 +176,7 @@ impl Target for YamlTarget {
         let mut groups = self.node_groups(nodes);
         for group in &mut groups {
             group.can_replace_program =
-                group.nodes.first().is_some_and(|node| self.starts_program(node));
+                group.nodes.first().is_some_and(|node| self.has_replaceable_program(node));
         }
         let Description { program, actions, marks, replicas, quorums, .. } = &self.description;
         TargetInfo {

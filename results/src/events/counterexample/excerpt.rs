@@ -22,7 +22,7 @@ pub(crate) struct LogExcerpt {
 impl LogExcerpt {
     /// Returns `None` if the run has no journal, or the anomaly has no time.
     pub(crate) fn of(anomaly: &Anomaly, number: usize, run: &RunEvents<'_>) -> Option<LogExcerpt> {
-        let window = run.window_of(anomaly).filter(|_| run.has_journal())?;
+        let window = run.window_of(anomaly).filter(|_| run.has_log_times())?;
         let excerpt = run.excerpt(anomaly, window, EVENTS_MAX);
         Some(LogExcerpt { events: excerpt.events, is_complete: excerpt.is_complete, number })
     }

@@ -58,7 +58,7 @@ struct Scale {
 impl Lanes {
     /// Returns `None` if the run has no journal, or the anomaly has no time.
     pub(crate) fn of(anomaly: &Anomaly, run: &RunEvents<'_>) -> Option<Lanes> {
-        let window = run.window_of(anomaly).filter(|_| run.has_journal())?;
+        let window = run.window_of(anomaly).filter(|_| run.has_log_times())?;
         let anchors = moments(anomaly);
         let events = || run.store_events().iter().filter(|it| window.contains(it.time));
         let is_relevant = |it: &&StoreEvent| it.omitted == 0 && it.concerns(anomaly.key.as_deref());

@@ -85,7 +85,7 @@ pub(super) fn import(arguments: &ImportArguments) -> Result<()> {
     let input = RereadableInput::open(file)?;
     let mut import = Import::new(Cluster::connect_to(&server.endpoint()?).context(UNCHANGED)?);
     let keys = json_lines::read(input.read("checking")?, |(key, values, ms)| {
-        import.check_expiring(&key, &values, ms)
+        import.check(&key, &values, ms)
     });
     let keys = keys.context(UNCHANGED)?;
     if *dry_run {

@@ -68,7 +68,7 @@ enum RoundError {
 
 impl Reaper {
     /// Goes through the trees at this interval until `shutdown`. Skips passes while `is_paused`.
-    pub(crate) async fn run_with(
+    pub(crate) async fn run(
         self,
         checkpoint: &Checkpointer,
         coordinator: Option<&Arc<Coordinator>>,

@@ -33,7 +33,7 @@ pub struct GateRounds<'r> {
 }
 
 #[derive(Clone, Copy)]
-struct Limit {
+struct MetricTolerance {
     step: usize,
     metric: Metric,
     percent: f64,
@@ -51,7 +51,8 @@ impl GateRounds<'_> {
         let limits = self.limits(tolerances);
         // Bonferroni correction: all metrics together have the probability `ALPHA` of a wrong conclusion.
         let confidence = 1.0 - ALPHA / limits.len() as f64;
-        let measure = |limit: &Limit| self.measure(*limit, confidence, GeneratorDelay::Included);
+        let measure =
+            |limit: &MetricTolerance| self.measure(*limit, confidence, GeneratorDelay::Included);
         let mut metrics = limits.iter().map(measure).collect_vec();
         if is_compared {
             for (limit, measured) in limits.iter().zip(&mut metrics) {
@@ -72,10 +73,10 @@ impl GateRounds<'_> {
         &self.candidate[0].bench.steps
     }
 
-    fn limits(&self, tolerances: &[Tolerance]) -> Vec<Limit> {
+    fn limits(&self, tolerances: &[Tolerance]) -> Vec<MetricTolerance> {
         let limits = self.steps().iter().enumerate().flat_map(|(step, results)| {
             let metrics = Tolerance::for_step(tolerances, results).into_iter();
-            metrics.map(move |(metric, percent)| Limit { step, metric, percent })
+            metrics.map(move |(metric, percent)| MetricTolerance { step, metric, percent })
         });
         limits.collect()
     }
@@ -92,7 +93,7 @@ impl GateRounds<'_> {
 
     fn measure(
         &self,
-        Limit { step, metric, percent }: Limit,
+        MetricTolerance { step, metric, percent }: MetricTolerance,
         confidence: f64,
         delays: GeneratorDelay,
     ) -> GateMetric {
@@ -122,12 +123,12 @@ impl GateRounds<'_> {
     /// those delays would change the result, the metric is unknown, unless `waivers` accept that.
     fn decide(
         &self,
-        limit: Limit,
+        limit: MetricTolerance,
         measured: &mut GateMetric,
         confidence: f64,
         waivers: &[Waiver],
     ) -> Vec<Result<Check, Undecided>> {
-        let Limit { metric, percent, .. } = limit;
+        let MetricTolerance { metric, percent, .. } = limit;
         let Some(ratio) = ratio_of(measured) else {
             let detail =
                 format!("{}: a round has too few successful operations for it", measured.name);
@@ -137,7 +138,7 @@ impl GateRounds<'_> {
         let Some(is_within) = metric.is_within(ratio, percent) else {
             let rounds = self.candidate.len().min(self.baseline.len());
             measured.rounds_needed = metric.rounds_needed(ratio, percent, rounds, confidence);
-            let detail = format!("{change} {}", inconclusive(measured));
+            let detail = format!("{change} {}", describe_inconclusive(measured));
             return vec![Reason::Inconclusive.unknown(detail)];
         };
         let relation = if is_within { "within" } else { "beyond" };
@@ -164,7 +165,7 @@ fn ratio_of(measured: &GateMetric) -> Option<Ratio> {
 }
 
 /// Explains how many rounds would decide a metric whose confidence interval includes its tolerance.
-fn inconclusive(measured: &GateMetric) -> String {
+fn describe_inconclusive(measured: &GateMetric) -> String {
     let remedy = match measured.rounds_needed {
         Some(needed) => format!("about {needed} rounds on each side would decide"),
         None => format!("it is too close for {ROUNDS_MAX} rounds to decide"),

@@ -101,14 +101,14 @@ impl Metric {
     }
 
     /// Returns the ratio of candidate to baseline at which the metric is worse by `percent`.
-    fn limit(self, percent: f64) -> f64 {
+    fn limit_ratio(self, percent: f64) -> f64 {
         if self == Metric::Throughput { 1.0 - percent / 100.0 } else { 1.0 + percent / 100.0 }
     }
 
     /// `Some(true)` if all of `ratio`'s interval is within the tolerance, `Some(false)` if none of it is, else `None`.
     pub(super) fn is_within(self, ratio: Ratio, percent: f64) -> Option<bool> {
         let [low, high] = [ratio.low, ratio.high]
-            .map(|end| (end <= self.limit(percent)) != (self == Metric::Throughput));
+            .map(|end| (end <= self.limit_ratio(percent)) != (self == Metric::Throughput));
         (low == high).then_some(low)
     }
 
@@ -123,7 +123,7 @@ impl Metric {
         let half_width =
             |rounds: usize| quantile(rounds as f64 - 1.0, confidence) / (rounds as f64).sqrt();
         let spread = (ratio.high / ratio.value).ln() / half_width(rounds);
-        let margin = (ratio.value / self.limit(percent)).ln().abs();
+        let margin = (ratio.value / self.limit_ratio(percent)).ln().abs();
         (rounds + 1..=ROUNDS_MAX).find(|count| spread * half_width(*count) * POWER_FACTOR <= margin)
     }
 }

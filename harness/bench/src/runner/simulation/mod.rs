@@ -118,7 +118,7 @@ fn session(file: &str, seed: u64) -> BenchSession {
         benchmark: Benchmark::parse("file", file, &Options::default()).unwrap(),
         skip_load: true,
         seed: Seed(seed),
-        origin: Instant::now(),
+        latency_log_start: Instant::now(),
         show_progress: |_| {},
         finished_steps: std::sync::mpsc::channel().0,
     }
@@ -131,14 +131,15 @@ fn measure_under(file: &str, conditions: Conditions<'_>) -> (Recording, Ruling) 
     let mut operations = Operations::new(mix, distribution, records, session.seed.stream("test"));
     operations.assume_loaded();
     let mut simulation = Simulation {
-        start: session.origin,
+        start: session.latency_log_start,
         now_ms: 0,
         timeout: session.benchmark.timeout,
         conditions,
     };
     let (sender, events) = tokio::sync::mpsc::unbounded_channel();
     if let Some(fault_ms) = fault_ms {
-        let [begin, end] = [fault_ms.start, fault_ms.end].map(|it| session.origin + MS * it);
+        let [begin, end] =
+            [fault_ms.start, fault_ms.end].map(|it| session.latency_log_start + MS * it);
         sender.send(FaultEvent::Begin { number: 1, name: "pause".to_owned(), at: begin }).unwrap();
         sender.send(FaultEvent::End { number: 1, at: end }).unwrap();
     }

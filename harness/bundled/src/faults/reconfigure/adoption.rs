@@ -21,7 +21,7 @@ const UNKNOWN: &str = "unknown: it does not answer";
 
 /// Polls each node in a background task until it reports the configuration `next`. Dropping this stops the tasks.
 pub(super) struct AdoptionWatch {
-    next: Configuration,
+    new_configuration: Configuration,
     nodes: BTreeMap<String, SocketAddr>,
     /// Each task returns the name of its node once that node has adopted the configuration.
     tasks: JoinSet<String>,
@@ -40,12 +40,12 @@ impl AdoptionWatch {
                 node
             });
         }
-        AdoptionWatch { next, nodes, tasks, adopted: BTreeSet::new() }
+        AdoptionWatch { new_configuration: next, nodes, tasks, adopted: BTreeSet::new() }
     }
 
     /// Returns which configuration each node has. Those that have not shown the new one yet are asked once more.
-    pub(super) async fn by_node(&mut self) -> BTreeMap<String, &'static str> {
-        let AdoptionWatch { next, nodes, tasks, adopted } = self;
+    pub(super) async fn configuration_by_node(&mut self) -> BTreeMap<String, &'static str> {
+        let AdoptionWatch { new_configuration: next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
         let polls = nodes.iter().map(|(node, address)| async {
             if adopted.contains(node) {
@@ -110,7 +110,7 @@ mod tests {
     /// Returns the first answer of `n1` other than `UNKNOWN`. It retries, because requests time out on a busy machine.
     async fn known(adoption: &mut AdoptionWatch) -> &'static str {
         for _ in 0..200 {
-            match adoption.by_node().await["n1"] {
+            match adoption.configuration_by_node().await["n1"] {
                 UNKNOWN => sleep(POLL_INTERVAL).await,
                 reported => return reported,
             }
@@ -135,13 +135,15 @@ mod tests {
         let (address, node) = n1_with(&after).await;
         let mut adoption = AdoptionWatch::start(after, [("n1".to_owned(), address)].into());
         for _ in 0..1_000 {
-            if adoption.by_node().await["n1"] == NEW_CONFIGURATION && !adoption.adopted.is_empty() {
+            if adoption.configuration_by_node().await["n1"] == NEW_CONFIGURATION
+                && !adoption.adopted.is_empty()
+            {
                 break;
             }
             sleep(POLL_INTERVAL).await;
         }
         node.abort();
         assert!(node.await.is_err());
-        assert_eq!(adoption.by_node().await["n1"], NEW_CONFIGURATION);
+        assert_eq!(adoption.configuration_by_node().await["n1"], NEW_CONFIGURATION);
     }
 }

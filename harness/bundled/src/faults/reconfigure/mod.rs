@@ -129,7 +129,7 @@ impl Fault for Reconfigure {
         if all_nodes.choose_nodes(cx, rng).is_empty() {
             return Vec::new();
         }
-        let timed = cx.for_whole_period(spec.change(cx.suite));
+        let timed = cx.for_whole_window(spec.change(cx.suite));
         // Add the change to a trial plan, to see whether all configurations stay valid. Its numbers do not matter.
         let planned_change = PlannedFault {
             fault: 0,
@@ -210,7 +210,7 @@ impl Nemesis for Reconfigure {
 
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let Some(adoption) = &mut self.adoption else { return Ok(()) };
-        let reported = adoption.by_node().await;
+        let reported = adoption.configuration_by_node().await;
         let all_restarted = self.stopped.len() == self.members.len();
         let all_changed = reported.values().all(|state| *state == NEW_CONFIGURATION);
         cx.evidence.set_effective(all_restarted && all_changed);

@@ -28,13 +28,13 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use super::protocol::{
-    AgentCall, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, to_json_line,
+    AGENT_READY_LINE, AgentCall, FirewallCall, FromAgent, Hello, NodeCall, ToAgent, to_json_line,
 };
 
 /// Handles the harness's calls until it disconnects. `home` is an empty directory for the node, which is removed at the
 /// end. `ssh_connection` is the variable `SSH_CONNECTION`, or empty. *Requires* a single-threaded process.
 pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
-    writeln!(io::stdout(), "{READY}")?;
+    writeln!(io::stdout(), "{AGENT_READY_LINE}")?;
     let Some((id, hello)) = await_hello()? else { return Ok(()) };
     // Entering the sandbox forks. The alarm that `receive` has set would stay with the parent process and kill it.
     alarm::cancel();

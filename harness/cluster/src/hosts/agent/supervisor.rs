@@ -27,7 +27,7 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
 struct Supervisor {
-    home: PathBuf,
+    node_directory: PathBuf,
     instance: Option<Instance>,
     sync_watch: Option<FsyncWatch>,
     /// The node's log, positioned after the output that was already read.
@@ -47,7 +47,8 @@ pub(super) fn spawn(
     let log = log.with_context(|| format!("failed to create the log in {}", home.display()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (home, unsent) = (home.to_owned(), Vec::new());
-    let supervisor = Supervisor { home, instance: None, sync_watch: None, log, unsent, outbox };
+    let supervisor =
+        Supervisor { node_directory: home, instance: None, sync_watch: None, log, unsent, outbox };
     Ok(std::thread::spawn(move || block_on(&runtime, supervisor.run(calls))))
 }
 
@@ -77,11 +78,11 @@ impl Supervisor {
             NodeCall::Order(order) => async { instance?.execute(order).await }.await,
             NodeCall::Run { environment, words: argv, timeout } => {
                 return self.reply_later(call_id, async move {
-                    command::run_with(&argv, &environment, timeout).await
+                    command::run(&argv, &environment, timeout).await
                 });
             }
             NodeCall::WatchDisk => {
-                self.sync_watch = Some(FsyncWatch::start(&self.home));
+                self.sync_watch = Some(FsyncWatch::start(&self.node_directory));
                 Ok(Value::Null)
             }
             NodeCall::SlowestSync => {

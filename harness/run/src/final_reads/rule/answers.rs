@@ -27,7 +27,7 @@ pub(super) struct RoundAnswers<'a> {
     /// Whether a required node is silent, and so may still be starting.
     pub(super) awaits_recovery: bool,
     /// The largest number of nodes that answered the same read.
-    pub(super) copies: usize,
+    pub(super) most_answers: usize,
     /// Whether a client has declined a local read as unsupported.
     pub(super) has_unsupported_error: bool,
     /// Whether a node has said that it is no replica of a key.
@@ -54,7 +54,7 @@ enum RequiredAnswers<'a> {
     /// This many replicas of each key. 0 means all nodes, except those that reply that they do not store the key.
     Replicas(usize),
     /// This many replicas, but nodes that answer no read at all are tolerated.
-    Responding(usize),
+    RespondingReplicas(usize),
     /// All of these nodes. If the list is empty, any one node.
     Nodes(&'a [String]),
 }
@@ -91,7 +91,7 @@ impl<'a> RoundAnswers<'a> {
             reads.values().flat_map(|attempts| required.missing(attempts, is_silent)).collect();
         let awaits_recovery = if kind == RoundKind::Drain && !silent.is_empty() {
             // A silent node that served this workload earlier may hold the messages that the drain has not found.
-            let workload_history = WorkloadHistory::new(&*workload.inner, cx.history);
+            let workload_history = WorkloadHistory::new(&*workload.workload, cx.history);
             silent.keys().any(|node| workload_history.was_served_by(node))
         } else {
             missing_answers.iter().any(|read| is_silent(read))
@@ -100,7 +100,7 @@ impl<'a> RoundAnswers<'a> {
         let comparison =
             (kind == RoundKind::Transactions && cx.must_compare_replicas()).then(|| {
                 let reads = reads.values().filter_map(replies);
-                compare_replies(&*workload.inner, cx.history, reads)
+                compare_replies(&*workload.workload, cx.history, reads)
             });
         let silent_errors = silent.into_values().map(MissingAnswer::from_read);
         let mut answers = RoundAnswers {
@@ -111,7 +111,7 @@ impl<'a> RoundAnswers<'a> {
             silent_nodes: silent_errors.map(|answer| (answer.node, answer.error)).collect(),
             missing_answers: missing_answers.into_iter().map(MissingAnswer::from_read).collect(),
             awaits_recovery,
-            copies: counts.max().unwrap_or_default(),
+            most_answers: counts.max().unwrap_or_default(),
             has_unsupported_error: operations.iter().any(|read| has_error(read, NOT_SUPPORTED)),
             has_not_replica_error: operations.iter().any(|read| has_error(read, NOT_A_REPLICA)),
         };
@@ -143,7 +143,7 @@ impl<'a> RoundAnswers<'a> {
         self.comparison = Some(comparison.clone());
         self.silent_nodes =
             comparison.silent.iter().map(|node| (node.clone(), NO_REPLY.to_owned())).collect();
-        self.copies = if comparison.has_compared { 2 } else { 0 };
+        self.most_answers = if comparison.has_compared { 2 } else { 0 };
         let RequiredAnswers::Nodes(needed) = required else { return };
         let missing = needed.iter().filter(|node| self.silent_nodes.contains_key(*node));
         self.missing_answers.extend(missing.map(|node| MissingAnswer {
@@ -174,7 +174,7 @@ impl<'a> RequiredAnswers<'a> {
                 RequiredAnswers::Replicas(workload.replicas)
             }
             RoundKind::Local if cx.expects_recovery() && !cx.is_crash_state() => {
-                RequiredAnswers::Responding(workload.replicas)
+                RequiredAnswers::RespondingReplicas(workload.replicas)
             }
             RoundKind::Local if workload.has_ordinary_reads => RequiredAnswers::Nobody,
             _ if cx.is_crash_state() => RequiredAnswers::Nodes(&[]),
@@ -200,7 +200,7 @@ impl<'a> RequiredAnswers<'a> {
         let are_too_few = |count: usize| count == 0 || answers < count;
         match *self {
             RequiredAnswers::Replicas(count) if are_too_few(count) => failures.collect(),
-            RequiredAnswers::Responding(count) if are_too_few(count) => {
+            RequiredAnswers::RespondingReplicas(count) if are_too_few(count) => {
                 failures.filter(|it| !is_silent(it)).collect()
             }
             RequiredAnswers::Nodes(nodes) => {
@@ -214,7 +214,7 @@ impl<'a> RequiredAnswers<'a> {
             }
             RequiredAnswers::Nobody
             | RequiredAnswers::Replicas(_)
-            | RequiredAnswers::Responding(_) => Vec::new(),
+            | RequiredAnswers::RespondingReplicas(_) => Vec::new(),
         }
     }
 }

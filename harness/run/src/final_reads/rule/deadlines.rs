@@ -14,7 +14,7 @@ use plan::Plan;
 
 use crate::supervisor::cpu_credit;
 
-const EXTENSIONS_MAX: u64 = cpu_credit::EXTENSIONS_MAX as u64;
+const EXTENSIONS_MAX: u64 = cpu_credit::EXTENSION_FACTOR_MAX as u64;
 const NANOS_PER_MS: u64 = 1_000_000;
 
 pub(super) struct Deadlines {

@@ -84,7 +84,8 @@ pub(super) fn propagation_deadline(
     }
     // In an unparsable reply, every new value looks like an effect and would extend the deadline forever. A real
     // update changes each node only once, which limits how many overdue rounds can show a new effect.
-    let updates = WorkloadHistory::new(&*workload.inner, cx.history).count_indeterminate_updates();
+    let updates =
+        WorkloadHistory::new(&*workload.workload, cx.history).count_indeterminate_updates();
     let is_plausible = updates > 0 && overdue_changes <= updates * cx.cluster_state.members.len();
     let groups = comparison.spreading.iter().filter(|_| is_plausible);
     groups.filter_map(|effects| effects.iter().map(|effect| deadlines[effect]).max()).min()

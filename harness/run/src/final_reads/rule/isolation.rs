@@ -78,7 +78,7 @@ pub(super) fn next_action(
     };
     if time < until {
         let cause = Some((awaited.to_owned(), until));
-        return Some(FinalReadAction::Wait(WaitRequest { until, cause }));
+        return Some(FinalReadAction::Wait(WaitRequest { until, awaited: cause }));
     }
     Some(set_isolation(true, is_past_deadline))
 }
@@ -124,7 +124,7 @@ fn next_while_isolated(
         Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
         Some(until) => {
             let awaited = "the isolated nodes to answer (`timeouts.recovery`)".to_owned();
-            FinalReadAction::Wait(WaitRequest { until, cause: Some((awaited, answer_deadline)) })
+            FinalReadAction::Wait(WaitRequest { until, awaited: Some((awaited, answer_deadline)) })
         }
     }
 }

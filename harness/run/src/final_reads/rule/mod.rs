@@ -103,12 +103,12 @@ pub struct WaitRequest {
     /// In nanoseconds since the run began.
     pub until: u64,
     /// What the pause waits for, as text for the user, and its deadline. `None` if the last round had the right data.
-    pub(crate) cause: Option<(String, u64)>,
+    pub(crate) awaited: Option<(String, u64)>,
 }
 
 /// What the steps after the final reads need to know.
 pub struct FinalReadSummary {
-    pub(crate) is_quiescent: bool,
+    pub(crate) has_converged: bool,
     /// The required reads that were never answered. Local reads are omitted if ordinary reads followed them.
     pub unanswered: Vec<MissingAnswer>,
     /// Whether a drain ended without data that it should have delivered.
@@ -129,7 +129,7 @@ struct RuleContext<'a> {
     /// When the latest repair ended. `None`: the replicas must converge without one.
     repaired_at: Option<u64>,
     /// Whether the replicas have converged. `None`: the final reads have yet to show that.
-    is_quiescent: Option<bool>,
+    has_converged: Option<bool>,
 }
 
 impl<'p> FinalReadRule<'p> {
@@ -146,7 +146,7 @@ impl<'p> FinalReadRule<'p> {
     /// Returns what to do next. *Panics* unless `history` has the note that begins the final reads.
     pub(crate) fn next_action(&self, history: &History, now: CurrentTime) -> FinalReadAction {
         let cx = RuleContext::new(self, history, now);
-        let mut kinds = if cx.is_quiescent.is_none() { CONVERGENCE_STAGES } else { STAGES };
+        let mut kinds = if cx.has_converged.is_none() { CONVERGENCE_STAGES } else { STAGES };
         if cx.isolated_reads.is_some() {
             if let Some(action) = self.read_in_isolation(&cx, now) {
                 return action;
@@ -175,7 +175,7 @@ impl<'p> FinalReadRule<'p> {
         match unfinished.into_iter().map(|(wait, _)| wait).min_by_key(|it| it.until) {
             Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
             Some(wait) => FinalReadAction::Wait(wait),
-            None if cx.is_quiescent.is_none() => {
+            None if cx.has_converged.is_none() => {
                 FinalReadAction::Record(self.conclude_convergence(&cx))
             }
             None => self.finish(&cx),
@@ -265,7 +265,7 @@ impl<'p> FinalReadRule<'p> {
             notes.push(note.to_event(0));
         }
         // An indeterminate update may take effect after the comparison, and never reach every replica.
-        let had_converged = cx.is_quiescent == Some(true);
+        let had_converged = cx.has_converged == Some(true);
         let transactions =
             stages.iter().filter(|it| had_converged && it.kind == RoundKind::Transactions);
         let differing =
@@ -273,7 +273,7 @@ impl<'p> FinalReadRule<'p> {
         notes.extend(differing.map(|key| quiesce_note(Some(key)).to_event(0)));
         notes.push(FinalReadsEnd::default().to_event(0));
         let summary = FinalReadSummary {
-            is_quiescent: had_converged && differing.is_none(),
+            has_converged: had_converged && differing.is_none(),
             unanswered,
             has_undelivered: undelivered().next().is_some(),
         };
@@ -326,7 +326,7 @@ impl<'a> RuleContext<'a> {
             isolated_reads: rule.isolated_reads.filter(|_| has_peers),
             isolations,
             repaired_at,
-            is_quiescent,
+            has_converged: is_quiescent,
         }
     }
 
@@ -359,7 +359,7 @@ fn quiesce_note(differing: Option<&str>) -> Quiesce {
 
 /// Returns the notes that make the run Unknown if a stage was abandoned because the machine stalled the nodes.
 fn starvation_notes(cx: &RuleContext<'_>, stages: &[ReadStage<'_>]) -> Vec<Event> {
-    let Some(end) = stages.iter().find_map(ReadStage::starved_at) else { return Vec::new() };
+    let Some(end) = stages.iter().find_map(ReadStage::abandoned_at) else { return Vec::new() };
     let reason =
         "the machine left the nodes too little time to converge before the final reads ended";
     vec![

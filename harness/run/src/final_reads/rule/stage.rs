@@ -31,7 +31,7 @@ const SAMPLE_KEYS: usize = 64;
 const PAUSE: u64 = nanos(Duration::from_millis(100));
 const REGRESSION_PAUSE_MAX: u64 = nanos(Duration::from_secs(1));
 /// The shortest stall of the machine that counts. A shorter one cannot make a request between nodes time out.
-const STARVATION_MIN: u64 = nanos(Duration::from_millis(200));
+const STALL_MIN: u64 = nanos(Duration::from_millis(200));
 
 pub(super) struct ReadStage<'a> {
     cx: &'a RuleContext<'a>,
@@ -156,11 +156,11 @@ impl<'a> ReadStage<'a> {
         let rounds = self.own_rounds();
         let is_confirmed = self.passes_in_a_row() >= needed
             && rounds[rounds.len() - needed].round.began >= self.passes_count_from();
-        is_confirmed || self.starved_at().is_some()
+        is_confirmed || self.abandoned_at().is_some()
     }
 
     /// Returns when the stage was abandoned, if stalls of the machine postponed its deadline beyond the limit.
-    pub(super) fn starved_at(&self) -> Option<u64> {
+    pub(super) fn abandoned_at(&self) -> Option<u64> {
         let last = self.last_round().filter(|_| !self.passes() || self.misses.has_regressed)?;
         if self.kind == RoundKind::Local && self.cx.isolated_reads.is_some() {
             return None;
@@ -171,7 +171,7 @@ impl<'a> ReadStage<'a> {
 
     /// Returns when the next round begins.
     pub(super) fn next_wait(&self) -> WaitRequest {
-        let Some(last) = self.last_round() else { return WaitRequest { until: 0, cause: None } };
+        let Some(last) = self.last_round() else { return WaitRequest { until: 0, awaited: None } };
         let keyspace = self.workload.keyspace();
         let due = self.deadlines();
         let quiesce = nanos(self.cx.plan.suite.phases.quiesce);
@@ -189,7 +189,7 @@ impl<'a> ReadStage<'a> {
             let deadlines = [due.deadline.min(due.give_up_at), latest].into_iter();
             let until =
                 deadlines.filter(|it| *it > last.round.began).fold(last.ended + pause, u64::min);
-            return WaitRequest { until, cause: Some(cause) };
+            return WaitRequest { until, awaited: Some(cause) };
         }
         if !last.round.note.is_sample && last.round.began < self.passes_count_from() {
             let background = self.cx.deadlines.background_end;
@@ -200,7 +200,7 @@ impl<'a> ReadStage<'a> {
                     format!("{keyspace} to converge, because a copy went back (`phases.quiesce`)");
                 (awaited, due.deadline.min(due.give_up_at))
             };
-            return WaitRequest { until, cause: Some((awaited, until)) };
+            return WaitRequest { until, awaited: Some((awaited, until)) };
         }
         let pause = if self.misses.has_regressed {
             (quiesce / 16).clamp(PAUSE, REGRESSION_PAUSE_MAX)
@@ -209,7 +209,7 @@ impl<'a> ReadStage<'a> {
         } else {
             PAUSE
         };
-        WaitRequest { until: last.ended + self.jitter(pause), cause: None }
+        WaitRequest { until: last.ended + self.jitter(pause), awaited: None }
     }
 
     /// Returns a random pause with this `mean`, so that rounds do not synchronize with a periodic bug.
@@ -315,7 +315,7 @@ impl<'a> ReadStage<'a> {
             return None;
         }
         let keyspace = self.workload.keyspace();
-        let copies = self.rounds.iter().map(|it| it.copies).max()?;
+        let copies = self.rounds.iter().map(|it| it.most_answers).max()?;
         if copies == 0 {
             let has_unsupported_error = self.rounds.iter().any(|it| it.has_unsupported_error);
             let has_substitute = has_unsupported_error && self.workload.has_ordinary_reads;
@@ -341,7 +341,7 @@ impl<'a> ReadStage<'a> {
             && self.misses.is_violated
             && round.is_past_deadline()
             && !self.cx.rounds.lacks_local_reads(keyspace)
-            && stalled >= STARVATION_MIN.max((now.time - round.began) / 4);
+            && stalled >= STALL_MIN.max((now.time - round.began) / 4);
         is_starved.then(|| Limits { starved_round: Some(keyspace.to_owned()), ..Limits::default() })
     }
 
@@ -362,7 +362,7 @@ impl<'a> ReadStage<'a> {
     }
 
     pub(super) fn has_compared(&self) -> bool {
-        self.own_rounds().iter().any(|it| it.copies > 1)
+        self.own_rounds().iter().any(|it| it.most_answers > 1)
     }
 
     pub(super) fn differing_key(&self) -> Option<&str> {

@@ -19,7 +19,7 @@ use crate::evidence::workload_history::WorkloadHistory;
 pub(crate) struct CheckedWorkload {
     /// The workload's position in the suite.
     pub(super) index: usize,
-    pub(crate) inner: Arc<dyn Workload>,
+    pub(crate) workload: Arc<dyn Workload>,
     checkers: Vec<Box<dyn Checker>>,
     needs: Vec<Needs>,
     /// Whether the suite asks to compare replicas, so that the run is Unknown without local reads.
@@ -54,22 +54,22 @@ impl CheckedWorkload {
             needs_all_replicas: needs_all_replicas(&*workload),
             has_ordinary_reads: workload.describe().operations.contains(&Function::Read),
             placement: suite.nodes_for_placement(&config.placement),
-            inner: workload,
+            workload,
         }
     }
 
     pub(crate) fn keyspace(&self) -> &str {
-        self.inner.describe().keyspace
+        self.workload.describe().keyspace
     }
 
     /// Returns what a round of this `kind` sends to each node. It is empty if the workload skips such rounds.
     pub(super) fn invocations(&self, cx: &RuleContext<'_>, kind: RoundKind) -> Vec<Invocation> {
         let history = cx.history;
-        let local = self.inner.describe().replica_reads(&history.keys(self.keyspace()));
-        let transactions = || final_transactions(&*self.inner, history);
+        let local = self.workload.describe().replica_reads(&history.keys(self.keyspace()));
+        let transactions = || final_transactions(&*self.workload, history);
         // Transactions and drains wait for convergence, because a lagging replica may legally return stale data.
         let has_had_time = cx.cluster_state.target != TargetState::Unsettled
-            && (cx.is_quiescent == Some(true) || self.was_compared_in_time(cx));
+            && (cx.has_converged == Some(true) || self.was_compared_in_time(cx));
         match kind {
             RoundKind::Local if cx.rounds.lacks_local_reads(self.keyspace()) => Vec::new(),
             RoundKind::Local if cx.isolated_reads == Some(IsolatedRead::Read) => as_ordinary(local),
@@ -77,7 +77,7 @@ impl CheckedWorkload {
             RoundKind::Comparison if cx.must_compare_replicas() => transactions(),
             RoundKind::Ordinary if self.needs_ordinary_reads(cx) => as_ordinary(local),
             RoundKind::Transactions if has_had_time => transactions(),
-            RoundKind::Drain if has_had_time => first_drain_operations(&*self.inner, history),
+            RoundKind::Drain if has_had_time => first_drain_operations(&*self.workload, history),
             _ => Vec::new(),
         }
     }
@@ -165,7 +165,7 @@ impl CheckedWorkload {
     /// Returns the members that seem to reject the workload because they are not the leader: another node serves it
     /// now, and they are not `peers`, the nodes that served it concurrently before the faults.
     pub(crate) fn followers(&self, facts: &FinalReadsBegin, history: &History) -> Vec<String> {
-        let workload_history = WorkloadHistory::new(&*self.inner, history);
+        let workload_history = WorkloadHistory::new(&*self.workload, history);
         let serving = workload_history.serving_nodes();
         if !self.client_nodes(facts).iter().any(|node| serving.contains(&**node)) {
             return Vec::new();

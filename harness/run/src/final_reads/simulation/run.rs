@@ -224,7 +224,7 @@ impl Simulation<'_> {
         let result =
             pin!(execute(&rule, &facts, self)).poll(&mut Context::from_waker(Waker::noop()));
         let Poll::Ready(result) = result else { panic!("nothing waits in simulated time") };
-        let is_quiescent = result.as_ref().is_ok_and(|it| it.is_quiescent);
+        let is_quiescent = result.as_ref().is_ok_and(|it| it.has_converged);
         if *target == TargetState::Restarted {
             let gap = result.ok().and_then(|it| it.unanswered.into_iter().next());
             self.note(&CrashRecovery { error: gap.map(|it| it.error) });

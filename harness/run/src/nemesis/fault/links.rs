@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use checker::notes::Wan;
 use cluster::LinkStatistics;
-use plan::fault::Impaired;
+use plan::fault::ImpairAct;
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 use sandbox::network::fabric::LinkCounters;
@@ -26,7 +26,7 @@ const CERTAIN_COUNT_MIN: f64 = 20.0;
 
 /// Records as evidence what happened to packets on the `impaired` links between two readings of the counters.
 pub fn measure_links(
-    impaired: &Impaired,
+    impaired: &ImpairAct,
     before: &LinkStatistics,
     after: &LinkStatistics,
     evidence: &mut Evidence,
@@ -41,7 +41,7 @@ pub fn measure_links(
 /// Returns the counters of the links that emulate a WAN, which are impaired for the whole run.
 ///
 /// *Errors*: if the counters prove that the configured impairment was not applied.
-pub(crate) fn measure_wan(wan: &Impaired, counters: &LinkStatistics) -> Result<Wan> {
+pub(crate) fn measure_wan(wan: &ImpairAct, counters: &LinkStatistics) -> Result<Wan> {
     let sum = sum_increase(&wan.links, &LinkStatistics::new(), counters);
     let note =
         Wan(named_measurements(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
@@ -101,7 +101,7 @@ fn zip_counters(
 fn shows_impairment(impairment: &Impairment, sum: &LinkCounters) -> bool {
     let mean = mean_delay(sum);
     let delay_min = if impairment.reorder > 0.0 {
-        half_of_delay(impairment)
+        half_of_expected_delay(impairment)
     } else {
         impairment.delay.saturating_sub(impairment.jitter).max(impairment.delay / 2)
     };
@@ -132,7 +132,7 @@ fn shows_impairment(impairment: &Impairment, sum: &LinkCounters) -> bool {
 fn lacks_expected_effect(impairment: &Impairment, sum: &LinkCounters) -> bool {
     let delayed_packets = sum.delivered as f64 * (1.0 - impairment.reorder);
     let lacks_delay =
-        delayed_packets > CERTAIN_COUNT_MIN && mean_delay(sum) < half_of_delay(impairment);
+        delayed_packets > CERTAIN_COUNT_MIN && mean_delay(sum) < half_of_expected_delay(impairment);
     let random_effects = [
         (impairment.loss, sum.lost, sum.packets),
         (impairment.duplicate, sum.duplicated + sum.overflowed, sum.delivered),
@@ -146,7 +146,7 @@ fn lacks_expected_effect(impairment: &Impairment, sum: &LinkCounters) -> bool {
 
 /// Returns half of the expected mean delay, as a lower bound that leaves room for jitter. The emulator reorders packets
 /// by sending them without delay, so those count as zero.
-fn half_of_delay(impairment: &Impairment) -> Duration {
+fn half_of_expected_delay(impairment: &Impairment) -> Duration {
     impairment.delay.mul_f64((1.0 - impairment.reorder) / 2.0)
 }
 
@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn links_between_data_centres_that_delay_nothing_fail_the_run() {
         let links = Grudge::split(&[vec!["n1".to_owned()], vec!["n2".to_owned()]]);
-        let wan = Impaired { links, how: Impairment::slow() };
+        let wan = ImpairAct { links, how: Impairment::slow() };
         let measured = |delay_us| {
             let sum =
                 LinkCounters { packets: 50, delivered: 50, delay_us, ..LinkCounters::default() };

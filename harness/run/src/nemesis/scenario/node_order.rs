@@ -29,6 +29,7 @@ pub(super) fn put_leader_first(
     bindings.order.sort_by_key(|it| {
         (is_led_by_other(it), !is_led_by(it, &leader), *it != leader, down.contains(it))
     });
-    bindings.other_role_count = bindings.order.iter().filter(|node| is_led_by_other(node)).count();
+    bindings.other_role_node_count =
+        bindings.order.iter().filter(|node| is_led_by_other(node)).count();
     Ok(())
 }

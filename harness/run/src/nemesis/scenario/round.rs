@@ -53,7 +53,7 @@ pub(super) struct ScenarioRound {
     /// The nodes that selectors stand for. `bindings.order` is empty until `try_bind` has succeeded.
     pub(super) bindings: NodeBindings,
     leader_query: LeaderQuery,
-    step: usize,
+    step_index: usize,
     step_started_at: Instant,
     /// The random fraction of its maximum for which the current step sleeps, if it is a `sleep-up-to`.
     sleep_fraction: f64,
@@ -66,7 +66,7 @@ pub(super) struct ScenarioRound {
 
 /// A fault that a step has drawn. The times in `planned` are relative to `drawn_at`.
 pub(super) struct StepFault {
-    step: usize,
+    step_index: usize,
     pub(super) source: FaultStep,
     pub(super) planned: PlannedFault,
     drawn_at: Instant,
@@ -86,7 +86,7 @@ impl ScenarioRound {
             rng,
             bindings,
             leader_query,
-            step: 0,
+            step_index: 0,
             step_started_at,
             sleep_fraction,
             listener,
@@ -102,7 +102,7 @@ impl ScenarioRound {
         }
         self.apply_due_faults(cx).await?;
         let scenario = self.scenario.clone();
-        while let Some(step) = scenario.steps.get(self.step) {
+        while let Some(step) = scenario.steps.get(self.step_index) {
             match self.take_step(step, cx).await {
                 Ok(true) => self.next_step(),
                 Ok(false) => return Ok(RoundState::Waiting),
@@ -118,7 +118,7 @@ impl ScenarioRound {
     }
 
     pub(super) fn next_step(&mut self) {
-        self.step += 1;
+        self.step_index += 1;
         self.step_started_at = Instant::now();
         self.sleep_fraction = self.rng.random();
     }
@@ -130,7 +130,7 @@ impl ScenarioRound {
     /// Heals the remaining faults, the latest first, and resumes all clients. A fault that ends early is marked as
     /// optional, because it may not have had time to take effect.
     pub(super) async fn heal(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
-        let is_cut_short = self.step < self.scenario.steps.len();
+        let is_cut_short = self.step_index < self.scenario.steps.len();
         while let Some(fault) = self.faults.pop() {
             if is_cut_short || fault.source.has_duration {
                 cx.scheduler.annotate(fault.planned.fault, FaultWindow::OPTIONAL, true);
@@ -149,7 +149,7 @@ impl ScenarioRound {
         let delay =
             self.faults.iter().find_map(|fault| scheduler.delay_reason(fault.planned.fault));
         let delay = delay.map_or_default(|why| format!(": {why}"));
-        match self.scenario.steps.get(self.step) {
+        match self.scenario.steps.get(self.step_index) {
             _ if self.bindings.order.is_empty() => {
                 "before all nodes were back and any needed leader was known".to_owned()
             }
@@ -157,7 +157,11 @@ impl ScenarioRound {
                 let listener = self.listener.as_ref().filter(|_| step.is_wait());
                 let progress =
                     listener.and_then(TriggerListener::describe_progress).unwrap_or_default();
-                format!("at steps[{}], while it {}{progress}{delay}", self.step, step.describe())
+                format!(
+                    "at steps[{}], while it {}{progress}{delay}",
+                    self.step_index,
+                    step.describe()
+                )
             }
             None => "before the last fault was over".to_owned(),
         }
@@ -224,15 +228,15 @@ impl ScenarioRound {
         let suite = &cx.cluster.plan.clone().suite;
         match step {
             ScenarioStep::Start(source) => {
-                if self.faults.last().is_none_or(|it| it.step != self.step) {
+                if self.faults.last().is_none_or(|it| it.step_index != self.step_index) {
                     self.draw_faults(source, cx)?;
                     self.apply_due_faults(cx).await?;
                 }
             }
             ScenarioStep::Stop(label) => {
                 let step =
-                    self.faults.iter().find(|it| it.source.label == *label).map(|it| it.step);
-                self.stop(|it| Some(it.step) == step, cx).await?;
+                    self.faults.iter().find(|it| it.source.label == *label).map(|it| it.step_index);
+                self.stop(|it| Some(it.step_index) == step, cx).await?;
             }
             ScenarioStep::Sleep(time) => return Ok(self.time_in_step() >= *time),
             ScenarioStep::SleepUpTo(time) => {
@@ -252,7 +256,8 @@ impl ScenarioRound {
         }
         // The scheduler delays a disk loss or membership change until it is safe. Later steps must not overtake it.
         let is_delayed = |it: &StepFault| {
-            it.step == self.step && cx.scheduler.delay_reason(it.planned.fault).is_some()
+            it.step_index == self.step_index
+                && cx.scheduler.delay_reason(it.planned.fault).is_some()
         };
         if self.faults.iter().any(is_delayed) { self.keep_waiting() } else { Ok(true) }
     }
@@ -266,7 +271,8 @@ impl ScenarioRound {
 
     /// Listens early for the next `await`, because the steps before it may cause the log line or file operation.
     fn listen(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
-        let next = self.scenario.steps[self.step..].iter().enumerate().find(|(_, it)| it.is_wait());
+        let next =
+            self.scenario.steps[self.step_index..].iter().enumerate().find(|(_, it)| it.is_wait());
         if let (None, Some((distance, ScenarioStep::Await(trigger)))) = (&self.listener, next)
             && (distance == 0
                 || !matches!(trigger, Trigger::Operations { .. } | Trigger::Convergence))
@@ -282,8 +288,11 @@ impl ScenarioRound {
         }
         if *trigger == Trigger::Leader {
             let mut query = std::mem::take(&mut self.leader_query);
-            let bindings =
-                self.bindings_around_leader(&self.scenario.steps[self.step + 1..], &mut query, cx);
+            let bindings = self.bindings_around_leader(
+                &self.scenario.steps[self.step_index + 1..],
+                &mut query,
+                cx,
+            );
             self.leader_query = query;
             return Ok(bindings.map(|it| self.bindings = it).is_ok());
         }
@@ -331,7 +340,7 @@ impl ScenarioRound {
         for TimedAct { after, lasting, act } in acts {
             let fault = cx.scheduler.next_fault_number(cx.cluster);
             cx.scheduler.annotate(fault, scenario::ROUND_KEY, self.number);
-            cx.scheduler.annotate(fault, FaultWindow::STEP, self.step);
+            cx.scheduler.annotate(fault, FaultWindow::STEP, self.step_index);
             let lasting = if source.has_duration { lasting } else { Duration::MAX / 2 };
             // In a live session, logs and reports use the label by which `schism ctl` knows the fault.
             if self.scenario.live_tags.is_some() {
@@ -341,7 +350,7 @@ impl ScenarioRound {
                 cx.scheduler.annotate(fault, FaultWindow::OPTIONAL, true);
             }
             self.faults.push(StepFault {
-                step: self.step,
+                step_index: self.step_index,
                 source: source.clone(),
                 planned: unplanned_fault(fault, self.entry, after, lasting, act),
                 drawn_at: Instant::now(),
@@ -358,9 +367,9 @@ impl ScenarioRound {
                 fault.drawn_at = Instant::now();
             }
         }
-        let current = self.step;
+        let current = self.step_index;
         let is_over = |it: &StepFault| {
-            it.has_begun && it.step < current && it.drawn_at.elapsed() >= it.planned.end()
+            it.has_begun && it.step_index < current && it.drawn_at.elapsed() >= it.planned.end()
         };
         self.stop(is_over, cx).await?;
         for fault in &mut self.faults {

@@ -24,13 +24,13 @@ use crate::nemesis::FaultScheduler;
 
 /// A run waits for an election for at most this multiple of the deadline. It must wait longer than the deadline,
 /// because *stalls*, in which this machine is too busy to run the nodes, do not count against it.
-const DEADLINES_MAX: u32 = 4;
+const DEADLINE_MULTIPLE_MAX: u32 = 4;
 
 pub(crate) struct ElectionWatch {
     recorder: Recorder,
     deadline: Option<Duration>,
     /// How long concurrent leaders are tolerated if the suite sets no `deadline`.
-    multiple_leaders_max: Duration,
+    multiple_leaders_timeout: Duration,
     /// The groups in which a leader was ever seen. Other groups may need none, or their `leader` check may be broken.
     groups_with_leader: BTreeSet<String>,
     unsettled_periods: BTreeMap<String, UnsettledPeriod>,
@@ -42,7 +42,7 @@ impl ElectionWatch {
         ElectionWatch {
             recorder,
             deadline: suite.election_deadline(),
-            multiple_leaders_max: suite.recovery_timeout(),
+            multiple_leaders_timeout: suite.recovery_timeout(),
             groups_with_leader: BTreeSet::new(),
             unsettled_periods: BTreeMap::new(),
             has_missed_deadline: false,
@@ -93,7 +93,7 @@ impl ElectionWatch {
         // Wait for twice the limit, because machine stalls do not count towards the duration of concurrent leaders.
         let awaits_demotion = self.deadline.is_none()
             && !self.has_missed_deadline
-            && waited < self.multiple_leaders_max * 2;
+            && waited < self.multiple_leaders_timeout * 2;
         self.is_pending() && (awaits_demotion || self.has_time_left(waited))
     }
 
@@ -101,7 +101,7 @@ impl ElectionWatch {
     pub(crate) fn has_time_left(&self, waited: Duration) -> bool {
         !self.has_missed_deadline
             && !self.groups_with_leader.is_empty()
-            && self.deadline.is_some_and(|deadline| waited < deadline * DEADLINES_MAX)
+            && self.deadline.is_some_and(|deadline| waited < deadline * DEADLINE_MULTIPLE_MAX)
     }
 
     /// Records the periods that are still open, and the reason if `must-elect-within` could not be checked.
@@ -133,7 +133,7 @@ impl ElectionWatch {
     }
 
     fn is_overdue(&self, period: &UnsettledPeriod) -> bool {
-        period.longest_duration > self.deadline.unwrap_or(self.multiple_leaders_max)
+        period.longest_duration > self.deadline.unwrap_or(self.multiple_leaders_timeout)
     }
 
     fn record(&self, period: &UnsettledPeriod) -> Result<()> {

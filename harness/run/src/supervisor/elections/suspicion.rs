@@ -16,7 +16,7 @@ use cluster::tasks::JoinSet;
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
 
-const QUERY_PAUSE: Duration = Duration::from_millis(500);
+const PAUSE_BETWEEN_QUERIES: Duration = Duration::from_millis(500);
 /// A longer interval between two sightings counts as only this long, because a leader may have come and gone.
 const INTERVAL_MAX: Duration = Duration::from_secs(2);
 
@@ -101,7 +101,8 @@ impl UnsettledPeriod {
             self.follow_journal(leaders);
         }
         if self.query.is_empty() && matches!(self.state, State::Unsettled | State::Verifying) {
-            let pause = if self.state == State::Verifying { Duration::ZERO } else { QUERY_PAUSE };
+            let pause =
+                if self.state == State::Verifying { Duration::ZERO } else { PAUSE_BETWEEN_QUERIES };
             let mut probes = cluster.probes();
             probes.retain(|name, _| self.majority.contains(name));
             self.query.spawn(async move {
@@ -244,7 +245,7 @@ mod tests {
             let leaders = answer.chars().map(String::from).collect_vec();
             let standing = |it| Leadership { leads: leaders.contains(it), ..Leadership::default() };
             let roles = majority.iter().map(|it| (it.clone(), standing(it))).collect();
-            period.observe(&roles, start + QUERY_PAUSE * index, Duration::ZERO);
+            period.observe(&roles, start + PAUSE_BETWEEN_QUERIES * index, Duration::ZERO);
             if !period.continues_with(&majority, &leaders) {
                 return (period, false);
             }
@@ -263,7 +264,7 @@ mod tests {
         ] {
             let (period, has_lasted) = watch(&answers);
             assert!(has_lasted && period.have_leaders_changed, "{answers:?}");
-            assert_eq!(period.longest_duration, QUERY_PAUSE * 4, "{answers:?}");
+            assert_eq!(period.longest_duration, PAUSE_BETWEEN_QUERIES * 4, "{answers:?}");
             assert_eq!(period.concurrent_leaders, concurrent_leaders);
         }
     }
@@ -273,7 +274,7 @@ mod tests {
         for answers in [["12", "12", "2", "2"], ["", "", "1", "3"]] {
             let (period, has_lasted) = watch(&answers);
             assert!(!has_lasted && !period.have_leaders_changed, "{answers:?}");
-            assert_eq!(period.longest_duration, QUERY_PAUSE);
+            assert_eq!(period.longest_duration, PAUSE_BETWEEN_QUERIES);
         }
     }
 

@@ -66,7 +66,7 @@ pub(super) fn status(
     let width = names.iter().map(String::len).max().unwrap_or_default();
     let mut queries = Vec::new();
     for name in &names {
-        let stopped = stopped_state(supervisor, name);
+        let stopped = why_not_running(supervisor, name);
         queries.push(node_status(supervisor.cluster.nodes()[name].probe.clone(), stopped, width));
     }
     let queries = join_all(queries);
@@ -82,7 +82,7 @@ pub(super) fn status(
     }
 }
 
-fn stopped_state(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'static str> {
+fn why_not_running(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'static str> {
     if supervisor.cluster.is_running(node) {
         None
     } else if supervisor.cluster.is_running_or_restarting(node) {

@@ -69,7 +69,7 @@ pub fn add(suite: &mut Suite, mut candidates: Vec<FaultCandidate>, choices: &mut
         let spec = aimed_at_leader(suite, &spec)
             .filter(|_| choices.one_in(&format!("aims at the leader#{slot}"), 2))
             .unwrap_or(spec);
-        let timings = timings(suite, &spec);
+        let timings = timing_variants(suite, &spec);
         *suite = with_fault(suite, choices.choose(&format!("pace#{slot}"), timings));
     }
 }
@@ -119,7 +119,7 @@ pub fn with_fault(suite: &Suite, fault: FaultSpec) -> Suite {
 }
 
 /// Returns `fault` with each valid timing, labelled. One-off faults and membership changes keep their own timing.
-fn timings(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
+fn timing_variants(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
     let (default, phase) = (fault.timing(), suite.phases.faults);
     if default.every.is_none() || fault.changes_members() {
         return vec![("usual", fault.clone())];

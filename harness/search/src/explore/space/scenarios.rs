@@ -20,7 +20,7 @@ const RARE_OPERATION: &str = "rare file operation";
 const RARE_OPERATIONS_MAX: u64 = 12;
 /// The first runs try each n up to this. Replacing a file takes up to five rare operations, and the frequent
 /// operations that precede them may together count as one more.
-const INITIAL_DEPTH: u64 = 6;
+const INITIAL_RARE_OPERATIONS: u64 = 6;
 /// The key distributions of the first runs on a leaderless target, one per run. None has a single hot key: there a
 /// later write hides the loss of an earlier one, and most bugs of such targets do not need the contention.
 const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
@@ -182,7 +182,7 @@ impl InitialRuns {
             supported.sort_by_key(|it| {
                 !BUILT_IN_SCENARIOS[it].contains(&ScenarioStep::Await(Trigger::NewLeader))
             });
-            for nth in 1..=INITIAL_DEPTH {
+            for nth in 1..=INITIAL_RARE_OPERATIONS {
                 let needs_run = |it: &&String| {
                     nth == 1 || BUILT_IN_SCENARIOS[*it].iter().any(prefers_rare_operations)
                 };

@@ -12,7 +12,7 @@ use crate::options::reproduction::parse_saved_plan;
 use crate::output::{print_error, print_text, style};
 
 /// Error fragments that mean that a program or its script was not found or could not be executed.
-const NOT_STARTED: [&str; 6] = [
+const START_FAILURE_MESSAGES: [&str; 6] = [
     "exit status: 126",
     "exit status: 127",
     "with code 126",
@@ -61,7 +61,10 @@ fn compare_with_saved(symptom: &mut Symptom, original: &SavedCause) -> Result<()
         return Ok(());
     }
     let saved = original.symptom().summary;
-    if NOT_STARTED.iter().any(|error| symptom.summary.contains(error) && !saved.contains(error)) {
+    if START_FAILURE_MESSAGES
+        .iter()
+        .any(|error| symptom.summary.contains(error) && !saved.contains(error))
+    {
         symptom.kind = SymptomKind::Undecided(Reason::UnreliableCheck);
     }
     print_text(style().wrap("Before  ", &saved).trim_end())

@@ -25,8 +25,8 @@ impl RunIndex {
         let mut cached = std::mem::take(&mut self.runs);
         let mut pending = vec![root.path.clone()];
         while let Some(directory) = pending.pop() {
-            let name = relative(root, &directory);
-            let (files, mut subdirectories) = entries(&directory).unwrap_or_else(|error| {
+            let name = relative_path(root, &directory);
+            let (files, mut subdirectories) = list_directory(&directory).unwrap_or_else(|error| {
                 // A running `schism explore` constantly deletes runs, so a vanished directory is no problem.
                 if error.kind() != io::ErrorKind::NotFound {
                     catalogue.problems.push(format!("Failed to read {name}: {error}"));
@@ -52,14 +52,14 @@ impl RunIndex {
 }
 
 /// Returns the path of `directory` below `root`, or `.` for the root itself.
-fn relative(root: &DocumentRoot, directory: &Path) -> String {
+fn relative_path(root: &DocumentRoot, directory: &Path) -> String {
     match directory.strip_prefix(&root.path) {
         Ok(path) if !path.as_os_str().is_empty() => path.to_string_lossy().into_owned(),
         _ => ".".to_owned(),
     }
 }
 
-fn entries(directory: &Path) -> io::Result<(RunFiles, Vec<PathBuf>)> {
+fn list_directory(directory: &Path) -> io::Result<(RunFiles, Vec<PathBuf>)> {
     let (mut files, mut subdirectories) = (RunFiles::default(), Vec::new());
     for entry in fs::read_dir(directory)?.flatten() {
         match entry.file_type() {

@@ -10,7 +10,7 @@ use batch::Seeds;
 use batch::subject::{RunSubject, SubjectFile};
 use bench::compare::gate::{GateRounds, ROUNDS_MAX, Tolerance};
 use bench::compare::{
-    AlternatingRuns, BenchRound, FEWEST_RUNS, RunConditions, conditions, read_rounds,
+    AlternatingRuns, BenchRound, RUNS_PER_SIDE_MIN, RunConditions, conditions, read_rounds,
 };
 use bench::definition::{Benchmark, Pace};
 use checker::{Ruling, Undecided};
@@ -152,8 +152,8 @@ fn measured_info(planned: RunInfo, round: &RunInfo, options: &GateArguments) -> 
 fn read_stored(path: &Path) -> Result<Vec<BenchRound>> {
     let rounds = read_rounds(path)?;
     ensure!(
-        rounds.len() >= FEWEST_RUNS,
-        "a stored baseline needs at least {FEWEST_RUNS} finished rounds, and {} has {}: make one with --rounds",
+        rounds.len() >= RUNS_PER_SIDE_MIN,
+        "a stored baseline needs at least {RUNS_PER_SIDE_MIN} finished rounds, and {} has {}: make one with --rounds",
         path.display(),
         rounds.len()
     );

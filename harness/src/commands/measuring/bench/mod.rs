@@ -141,7 +141,7 @@ fn measure(
         benchmark,
         skip_load: arguments.skip_load,
         seed: Seed(plan.seed),
-        origin,
+        latency_log_start: origin,
         show_progress: print_error,
         finished_steps: step_sender,
     };

@@ -134,7 +134,7 @@ impl HistoryCheck<'_> {
         let source = self.source;
         for file in &source.unread {
             let warning = format!("{} is empty or was not read", file.display());
-            if self.path.is_dir() && HistorySource::has_events(file) {
+            if self.path.is_dir() && HistorySource::is_etcd_event_file(file) {
                 self.gaps.push(Reason::IncompleteHistory.because(&warning));
             } else {
                 self.not_checked.push(file.display().to_string());

@@ -29,7 +29,7 @@ pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Res
     };
     // An existing file may be a history that the user needs, so it is overwritten only with identical content.
     for (key, file) in &files {
-        let is_identical = || is_export(history, key, file);
+        let is_identical = || has_identical_export(history, key, file);
         guard.check_overwrite("--export", file, "an export of this history", is_identical)?;
     }
     if is_directory {
@@ -38,7 +38,7 @@ pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Res
     files.iter().try_for_each(|(key, file)| write(history, key, file))
 }
 
-fn is_export(history: &History, key: &str, path: &Path) -> bool {
+fn has_identical_export(history: &History, key: &str, path: &Path) -> bool {
     let mut text = Vec::new();
     write_subhistory(history, Some(key).filter(|key| !key.is_empty()), &mut text).is_ok()
         && fs::read(path).is_ok_and(|saved| saved == text)

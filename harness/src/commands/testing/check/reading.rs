@@ -24,7 +24,7 @@ const SEPARATOR: &[u8] = b"\n";
 pub(super) struct TimedHistory {
     pub(super) history: History,
     pub(super) bytes: u64,
-    pub(super) took: Duration,
+    pub(super) read_time: Duration,
 }
 
 impl TimedHistory {
@@ -33,7 +33,7 @@ impl TimedHistory {
     pub(super) fn stats(&self, check_time: Duration) -> String {
         let operations = self.history.ledger().entries().len();
         let megabytes = self.bytes / 1_000_000;
-        let (read, checked) = (self.took.as_secs_f64(), check_time.as_secs_f64());
+        let (read, checked) = (self.read_time.as_secs_f64(), check_time.as_secs_f64());
         let peak = peak_memory_mb().map_or_default(|peak| format!("; at most {peak} MB of memory"));
         format!(
             "{operations} operations ({megabytes} MB) read in {read:.3} s, checked in {checked:.3} s{peak}"
@@ -86,9 +86,9 @@ fn read_with_order(
     let history = History::read(BufReader::with_capacity(1 << 16, &mut reader), &options)
         .map_err(|error| locate_error(error, files))?;
     if history.ledger().entries().len() > LARGE_OPERATIONS {
-        profile::warn_about_large_history();
+        profile::warn_if_unoptimized_for_large_history();
     }
-    Ok(TimedHistory { history, bytes: reader.bytes, took: start.elapsed() })
+    Ok(TimedHistory { history, bytes: reader.bytes, read_time: start.elapsed() })
 }
 
 /// Adds the file name to `error`, and converts its line number in the concatenated input to a line of that file.
@@ -140,7 +140,7 @@ impl Read for ProgressReader {
         let read = self.source.read(buffer)?;
         self.bytes += read as u64;
         if self.bytes > LARGE_BYTES {
-            profile::warn_about_large_history();
+            profile::warn_if_unoptimized_for_large_history();
         }
         if self.last_report.elapsed() > PROGRESS_INTERVAL && std::io::stderr().is_terminal() {
             self.last_report = Instant::now();

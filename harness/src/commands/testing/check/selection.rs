@@ -41,7 +41,7 @@ pub(super) fn check(
     let mut properties = arguments.properties();
     let Some(run) = run else {
         let findings = match &properties[..] {
-            [] => infer(history, settings).map_err(Failure::usage)?,
+            [] => check_with_inferred_checkers(history, settings).map_err(Failure::usage)?,
             _ => check_named(history, properties, settings),
         };
         return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
@@ -61,7 +61,10 @@ pub(super) fn check(
     select_properties(findings, &properties).map_err(Failure::usage)
 }
 
-fn infer(history: &History, settings: &CheckSettings) -> Result<Vec<Finding>> {
+fn check_with_inferred_checkers(
+    history: &History,
+    settings: &CheckSettings,
+) -> Result<Vec<Finding>> {
     let checkers = checker::for_history(history, settings);
     let has_bank = checkers.iter().any(|checker| checker.name() == Property::Bank.name());
     if !settings.bank.is_unknown() && !has_bank {

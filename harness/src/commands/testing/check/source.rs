@@ -57,7 +57,7 @@ impl HistorySource {
 
     /// Whether `file` is an etcd client's `operations.json` or `watch.json`, perhaps with a further suffix such as
     /// `.gz`.
-    pub(super) fn has_events(file: &Path) -> bool {
+    pub(super) fn is_etcd_event_file(file: &Path) -> bool {
         is_event_file(file) || is_event_file(&file.with_extension(""))
     }
 
@@ -66,7 +66,7 @@ impl HistorySource {
     }
 
     fn from_schism_run(path: &Path) -> Result<HistorySource, Failure> {
-        let run = RecordedRun::open(path, UnpackLocation::Temporarily)?;
+        let run = RecordedRun::open(path, UnpackLocation::TemporaryDirectory)?;
         run.register_secrets()?;
         let history = run.directory()?.history();
         Ok(HistorySource { run: Some(run), ..HistorySource::file(history) })

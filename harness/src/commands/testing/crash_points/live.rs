@@ -10,7 +10,9 @@ use plan::Plan;
 use plan::suite::Suite;
 use results::batch::{Run, Scope};
 use results::gaps::remedies_text;
-use search::crash_points::live::{CrashTrial, Enumeration, LiveCrashResults, NoFileOperations};
+use search::crash_points::live::{
+    CrashPointEnumeration, CrashTrial, LiveCrashResults, NoFileOperations,
+};
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
@@ -21,7 +23,7 @@ use crate::output::{Reporter, exit_code, print_error, print_text, program_name, 
 pub(super) fn enumerate(
     arguments: &CrashPointsArguments,
     suite: &Suite,
-    enumeration: &Enumeration,
+    enumeration: &CrashPointEnumeration,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let (start, mut totals) = (Instant::now(), LiveCrashResults::default());
@@ -60,7 +62,7 @@ pub(super) fn enumerate(
         let has_known = known.is_some_and(|known| known.occurred().next().is_some());
         let verdict = if has_known { Verdict::Invalid } else { verdict };
         let (tried, seen) = (totals.trials.len(), totals.operation_counts.values().sum::<u64>());
-        let states: usize = totals.trials.iter().map(|trial| trial.states).sum();
+        let states: usize = totals.trials.iter().map(|trial| trial.states_tried).sum();
         print_text(&format!(
             "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
             start.elapsed()

@@ -21,7 +21,7 @@ use plan::fault::{AtOnce, FaultSpec, FilePattern};
 use plan::suite::{Suite, SuiteError, known_failures, validate};
 use plan::words::duration_or_seconds;
 use sandbox::disk::recording::Model;
-use search::crash_points::live::Enumeration;
+use search::crash_points::live::CrashPointEnumeration;
 use search::crash_points::server::live_runs_reason;
 use store_cli::{Failure, bail_usage};
 
@@ -132,7 +132,7 @@ pub(crate) struct CrashPointsArguments {
 
 impl CrashPointsArguments {
     /// Returns the settings of a search over a recording. `name` is the suite's name.
-    fn options(&self, name: &str, spec: &CrashPointSpec, output_dir: PathBuf) -> Options {
+    fn search_options(&self, name: &str, spec: &CrashPointSpec, output_dir: PathBuf) -> Options {
         let default_depth = if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH };
         let depth = self.depth.unwrap_or(default_depth) as usize;
         Options {
@@ -237,7 +237,7 @@ fn test_commands(
     }
     let suite = commands.suite.as_deref().unwrap_or(name);
     let output_dir = reporter.create_output_dir(&arguments.runs)?;
-    let mut options = arguments.options(suite, &CrashPointSpec::default(), output_dir);
+    let mut options = arguments.search_options(suite, &CrashPointSpec::default(), output_dir);
     commands.consistency_only |= arguments.consistency_only;
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);
@@ -263,7 +263,7 @@ fn test_server(
     }
     let (suite, spec) = arguments.load_suite(name)?;
     let mut options =
-        arguments.options(&suite.suite, &spec, reporter.create_output_dir(&arguments.runs)?);
+        arguments.search_options(&suite.suite, &spec, reporter.create_output_dir(&arguments.runs)?);
     options.accepts_first_start |= suite.accept_first_start_failures;
     options.known_failures.clone_from(&suite.known_failures);
     options.waivers.clone_from(&suite.waive);
@@ -292,5 +292,10 @@ fn test_server(
     }
     print_error(&format!("each crash state gets a live run, because {reason}"));
     let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });
-    live::enumerate(arguments, &suite, &Enumeration { depth, model, directory, executor }, reporter)
+    live::enumerate(
+        arguments,
+        &suite,
+        &CrashPointEnumeration { depth, model, directory, executor },
+        reporter,
+    )
 }

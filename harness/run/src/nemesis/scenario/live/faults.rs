@@ -23,7 +23,7 @@ use crate::nemesis::fault::FaultProgress;
 use crate::nemesis::scenario::RoundContext;
 use crate::nemesis::scenario::round::{StepFault, are_conflicting};
 
-type Filter<'a> = &'a dyn Fn(&StepFault) -> bool;
+type FaultFilter<'a> = &'a dyn Fn(&StepFault) -> bool;
 
 impl LiveScenario {
     pub(crate) fn describe_active(&self, scheduler: &FaultScheduler) -> ControlAnswer {
@@ -255,19 +255,19 @@ impl LiveScenario {
         self.round.scenario.steps.iter().filter_map(ScenarioStep::fault)
     }
 
-    pub(super) fn labels(&self, filter: Filter<'_>) -> Vec<String> {
+    pub(super) fn labels(&self, filter: FaultFilter<'_>) -> Vec<String> {
         let faults = self.round.faults.iter().filter(|it| filter(it));
         faults.map(|it| it.source.label.clone()).dedup().collect()
     }
 
-    fn fault_numbers(&self, filter: Filter<'_>) -> Vec<u64> {
+    fn fault_numbers(&self, filter: FaultFilter<'_>) -> Vec<u64> {
         self.round.faults.iter().filter(|it| filter(it)).map(|it| it.planned.fault).collect()
     }
 
     fn describe(
         &self,
         prefix: &str,
-        filter: Filter<'_>,
+        filter: FaultFilter<'_>,
         scheduler: &FaultScheduler,
     ) -> ControlAnswer {
         let mut lines = Vec::new();

@@ -44,7 +44,7 @@ pub(crate) struct LiveScenario {
     /// When a fault was last seen to be active.
     last_active: Instant,
     /// The total time that the recorded `await` steps took.
-    awaited: Duration,
+    await_time: Duration,
     /// Whether a new leader was found since the selectors were bound.
     has_leader_changed: bool,
     /// Each log's length when the last fault began or ended. A step that awaits a log line searches from there.
@@ -80,7 +80,7 @@ impl LiveScenario {
             calls: Vec::new(),
             recorded_until: Instant::now(),
             last_active: Instant::now(),
-            awaited: Duration::ZERO,
+            await_time: Duration::ZERO,
             has_leader_changed: false,
             log_offsets: BTreeMap::new(),
         }
@@ -157,7 +157,7 @@ impl LiveScenario {
         if !self.round.faults.is_empty() {
             self.record_sleep_step();
         }
-        LiveRecording { steps: std::mem::take(self.round.steps_mut()), await_time: self.awaited }
+        LiveRecording { steps: std::mem::take(self.round.steps_mut()), await_time: self.await_time }
     }
 
     async fn advance_call(
@@ -249,7 +249,7 @@ impl LiveScenario {
     /// Appends an `await` step. Idle time before it goes into the next `sleep`, or a replay could miss the event.
     fn record_await_step(&mut self, trigger: Trigger, since: Instant) {
         let waited = since.max(self.recorded_until).elapsed();
-        self.awaited += self.recorded_until.elapsed().min(waited + IDLE_MAX);
+        self.await_time += self.recorded_until.elapsed().min(waited + IDLE_MAX);
         self.recorded_until += waited;
         self.record_step(ScenarioStep::Await(trigger));
     }
