@@ -39,7 +39,7 @@ const NOT_FORWARDED: [&str; 4] = ["suite", "seed", "runs", "network_mode"];
 #[command(next_help_heading = "Regression gate")]
 pub(super) struct GateArguments {
     /// Repeat the benchmark so many times, each on a new cluster [default with --baseline: 5]
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(FEWEST_RUNS as u64..=ROUNDS_MAX as u64))]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(RUNS_PER_SIDE_MIN as u64..=ROUNDS_MAX as u64))]
     rounds: Option<u64>,
     /// Compare with the directory of an earlier --rounds that passed, or with another build of the server, which alternates with this one
     #[arg(long, value_name = "PATH")]
