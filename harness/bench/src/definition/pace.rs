@@ -11,7 +11,7 @@ const RATE_MAX: u32 = OPEN_LOOP_RATE_MAX as u32;
 /// A [`Ramp`] starts at `FIRST_RATE`. While no step has passed, it halves the rate, but not below `RAMP_RATE_MIN`.
 const FIRST_RATE: u32 = 1000;
 const RAMP_RATE_MIN: u32 = 30;
-/// A ramp ends when the rates that passed and failed differ by at most 1/`PRECISION` of the higher one.
+/// A ramp ends when the rates that passed and failed differ by at most 1/`PRECISION_DIVISOR` of the higher one.
 const PRECISION_DIVISOR: u32 = 8;
 
 /// An entry of a benchmark's list `rates`, which says how fast to send requests.
