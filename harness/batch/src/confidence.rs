@@ -1,4 +1,4 @@
-//! Tells the user how much several passing replays of a failed run prove, if its bug shows only in some runs.
+//! A bug may show in only some runs. This module tells the user how strongly several passing replays suggest a fix.
 
 use std::fmt;
 use std::str::FromStr;

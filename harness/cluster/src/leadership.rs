@@ -83,12 +83,13 @@ impl LeaderQuery {
 const NO_ANSWER: &str = "nodes have not reported yet whether they are the leader; the target's `leader` check may be \
                          slow, or a `client-partition` blocks the query";
 
-/// Polls a node's role forever. `probe`, the handle for querying that node, records each reply in the journal.
+/// Polls a node's role forever, through its `probe` (the handle for querying it), which writes replies to the journal.
 async fn watch_role(probe: NodeProbe, node_count: u32) {
     const TICK: Duration = Duration::from_millis(100);
     /// Polls are spaced so that the queries of all nodes together take at most `1 / COST_FACTOR` of the elapsed time.
     const COST_FACTOR: u32 = 40;
-    /// The journal's `epoch` changes when a leader may step down. The leader is then polled at each of this many ticks.
+    /// The journal's `epoch` is a counter that changes when the leader is likely to step down. To time that change
+    /// precisely, the leader is then polled on this many consecutive ticks, provided that its queries are fast.
     const QUICK_POLLS: u8 = 6;
     let (mut fastest_query, mut next_poll, mut epoch) =
         (Duration::MAX, Instant::now(), probe.journal.epoch());
@@ -113,7 +114,7 @@ async fn watch_role(probe: NodeProbe, node_count: u32) {
 impl Cluster {
     /// Whether this run polls roles to record leader changes.
     pub fn watches_leaders(&self) -> bool {
-        // A fault that blocks clients would drop these queries too, and mistake them for the workload's requests.
+        // A fault that blocks clients would drop our queries too, and count them as dropped requests of the workload.
         let blocks_clients =
             self.plan.faults.iter().any(|fault| fault.act.has_tag(FaultTag::BlocksClients));
         self.tested_nodes().count() > 1
@@ -137,7 +138,8 @@ impl Cluster {
     }
 
     /// Returns the nodes that claim to lead. Those that reach the most nodes come first, because a partitioned leader
-    /// may have been deposed. Ties are broken by their group's order in `nodes`, then by replication position.
+    /// may have been deposed. In a tie, the node wins whose group (such as a shard) appears first in `nodes`, and then
+    /// the node that has received the most changes.
     fn leaders(&self, roles: &ReportedRoles, nodes: &[String]) -> Vec<String> {
         let reachable_count = |name: &str| {
             self.tested_nodes().filter(|(peer, _)| self.links.connects(name, peer)).count()

@@ -31,7 +31,7 @@ pub enum MemberState {
     /// The node is a member, or will be one after the first start.
     #[default]
     Member,
-    /// The node was started to join. If the cluster refuses it, it exits with an error, and this holds its last output.
+    /// The node was started to join. The value is `None` until the cluster refuses it, and then the node's last output.
     Joining(Option<String>),
     /// The node was asked to leave, or is being removed. Its exit is then expected.
     Leaving,
@@ -64,14 +64,14 @@ impl Members<'_> {
         peers.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
 
-    /// Returns the keyspaces and node weights that the members use now, or will use after their next start.
+    /// Returns the configured keyspaces and node weights (shares of the hash ring), even if a restart is still pending.
     pub fn configuration(&self) -> Result<Configuration> {
         let (_, member) =
             self.cluster.probes().pop_first().context("the cluster has no members")?;
         self.cluster.target.require_keyspaces()?.configuration(&member.node)
     }
 
-    /// Edits a node's configuration file. Does nothing unless the target has keyspaces, as the bundled store does.
+    /// Edits a node's configuration file. Does nothing for a database without keyspaces (separately replicated tables).
     pub fn edit_config(&mut self, name: &str, edit: ConfigEdit<'_>) -> Result<()> {
         let target = self.cluster.target.clone();
         let Some(api) = target.keyspaces() else { return Ok(()) };
@@ -79,7 +79,7 @@ impl Members<'_> {
         node.write_file(CONFIG_FILE, api.edit_config(&node.probe.node, edit)?)
     }
 
-    /// Returns the members and spares of `group`, to choose the next change. `busy` nodes are in use by other faults.
+    /// Lists the members and spares of `group`, from which a fault chooses its change. Other faults use `busy` nodes.
     pub fn snapshot(
         &mut self,
         group: &NodeGroup,
@@ -100,8 +100,8 @@ impl Members<'_> {
                 let Configuration { keyspaces, weights, .. } =
                     api.configuration(&node.probe.node)?;
                 weight = weights.get(name).copied().unwrap_or(1);
-                snapshot.replicas =
-                    keyspaces.values().map(|keyspace| keyspace.n).max().unwrap_or(1);
+                let replication_factors = keyspaces.values().map(|keyspace| keyspace.n);
+                snapshot.replicas = replication_factors.max().unwrap_or(1);
             }
             if let MemberState::Spare(_) = node.member_state {
                 snapshot.spares.insert(name.clone(), weight);
@@ -136,7 +136,8 @@ impl Members<'_> {
         node.start().await
     }
 
-    /// Makes spares of the refused nodes that `view` omits. Fails if a node that it omits is still joining or leaving.
+    /// Updates the nodes of `group` that `view` does not list. One whose join was refused becomes a spare again.
+    /// If one is still joining or leaving, returns that as the error.
     pub fn reset_failed_joins(
         &mut self,
         group: &NodeGroup,

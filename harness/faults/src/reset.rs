@@ -50,12 +50,12 @@ impl ResetSpec {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ResetAct {
-    links: Grudge,
+    links: Grudge, // Jepsen's name for a set of directed links.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     port: Option<NonZeroU16>,
 }
 
-impl_affected!(ResetAct.links);
+impl_affected!(ResetAct.links); // Tells the planner which field names the affected nodes.
 
 /// The state of one active `reset` fault.
 pub struct Reset {
@@ -83,7 +83,7 @@ impl Fault for Reset {
     };
 
     fn validate(spec: &ResetSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        spec.selection().validate("shapes", suite, path)
+        spec.selection().validate(/* shapes_key */ "shapes", suite, path)
     }
 
     fn describe_options(spec: &ResetSpec) -> OptionsInfo {
@@ -91,7 +91,7 @@ impl Fault for Reset {
     }
 
     fn draw(spec: &ResetSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        let links = spec.selection().draw(None, cx, rng);
+        let links = spec.selection().draw(/* shape */ None, cx, rng);
         vec![cx.for_whole_window(ResetAct { links, port: spec.port })]
     }
 
@@ -111,11 +111,13 @@ impl Nemesis for Reset {
         let port = self.act.port.map(u16::from);
         let node_addresses =
             cx.cluster.addresses().into_iter().map(|(node, address)| (node, address.ip()));
+        // `CLIENTS` is a pseudo-node that stands for all clients. They connect from the harness's address.
         let addresses =
             node_addresses.chain([(CLIENTS.to_owned(), HARNESS_ADDRESS.into())]).collect_vec();
         let receivers = self.act.links.pairs().map(|(_, to)| to);
         let receivers = receivers.filter(|node| *node != CLIENTS).unique().collect_vec();
-        // Rotate the long pause by fault number and round, so that each direction of a link loses data at some time.
+        // Only the first receiver gets the long pause. The receivers take turns at being first, so that each direction
+        // of a link loses data at some time. `cx.fault` is this fault's number in the plan.
         let first = (cx.fault + self.rounds) as usize % receivers.len().max(1);
         for (index, node) in receivers[first..].iter().chain(&receivers[..first]).enumerate() {
             let senders = addresses.iter().filter(|(sender, _)| self.act.links.cuts(sender, node));

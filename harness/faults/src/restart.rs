@@ -34,19 +34,17 @@ pub struct RestartAct {
     pub program: Option<String>,
 }
 
-impl_affected!(RestartAct.nodes);
+impl_affected!(RestartAct.nodes); // Tells the planner which field names the affected nodes.
 
 /// The state of one active rolling restart.
 #[derive(Default)]
 pub struct RollingRestart {
-    /// The nodes that have yet to be restarted, in reverse order.
-    pending: Vec<String>,
+    pending: Vec<String>, // The nodes that have yet to be restarted, in reverse order.
     program: Option<String>,
-    /// The node that is shutting down, and since when.
-    stopping: Option<(String, Instant)>,
+    stopping: Option<(String, Instant)>, // The node that is shutting down, and since when.
     /// The node that was restarted most recently. `None` once the cluster is healthy again.
     recovering: Option<RecoveringNode>,
-    wait_reason: watch::Sender<String>,
+    wait_reason: watch::Sender<String>, // What the next restart is waiting for, as text for the report.
     /// How each node's process exited. This map and the next two are the *evidence* that the fault took effect.
     exits: BTreeMap<String, String>,
     recovery_ms: BTreeMap<String, Value>,
@@ -68,14 +66,14 @@ impl Fault for RollingRestart {
             during the shutdown is a crash.",
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
-        // The fault picks its nodes itself, so a suite that sets `at-once` is rejected with this message.
+        // A suite that sets `at-once` (how many nodes to hit together) is rejected with this message.
         node_selection: NodeSelection::FaultDecides(
             "has no effect, because a rolling restart takes one node after the other",
         ),
         nodes_help: "Affects only these; default: all. The seed chooses the order.",
         // No other fault may kill or pause these nodes meanwhile.
         tags: &[FaultTag::ReservesNodes],
-        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
+        // The random suites of `schism explore` pick from these presets: (label, relative frequency, options in YAML).
         explore_presets: &[("rolling restart", 1, "at: 500ms, lasting: 3s")],
         ..FaultInfo::DEFAULT
     };

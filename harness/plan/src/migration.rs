@@ -7,7 +7,7 @@ use crate::Plan;
 use crate::fault::FaultTag;
 use crate::targets::Capability;
 
-/// The keys of faults that were renamed, by the fault's former name.
+/// The renamed options of faults: each fault's former name, with pairs of the old and the new option name.
 pub const FAULT_KEYS: [(&str, &Renames); 2] =
     [("disk", &[("trouble", "error")]), ("damage", &[("decay", "mode")])];
 
@@ -49,7 +49,7 @@ impl Migrated {
     /// Sets the defaults of format 1 in the parsed `plan`, and a warning if its power losses now behave differently.
     pub(crate) fn apply_old_defaults(&self, plan: &mut Plan) {
         if plan.suite.cluster.supports(Capability::FileOperations) {
-            // Releases that wrote no `settle` did not make the files from the cluster's first start durable.
+            // `settle` makes the files from the cluster's first start durable. Releases without that key never did so.
             plan.suite.cluster.settle.get_or_insert(false);
         }
         let loses_power =
@@ -112,7 +112,7 @@ fn migrate_steps(value: &mut Value) {
         Value::Sequence(steps) => steps.iter_mut().for_each(migrate_steps),
         Value::Mapping(keys) => {
             if let Some(fault) = keys.get_mut("start") {
-                // Later steps refer to the fault by its label `as`, which defaults to its name. Keep the old one.
+                // Later steps may refer to the fault by its old name, so keep that name as its label (the key `as`).
                 for (former, _) in FAULTS {
                     if let Some(Value::Mapping(keys)) = fault.get_mut(former) {
                         keys.entry("as".into()).or_insert((*former).into());

@@ -147,14 +147,15 @@ fn catch_panic(work: fn() -> u8) -> u8 {
 }
 
 fn run_command_line() -> u8 {
+    // When schism records a run in a virtual machine, this same executable is the guest's init process.
     if vm::guest::is_init() {
         let Err(error) = vm::guest::run_init();
         print_error(&format!("error: {error:#}"));
         return HARNESS_FAILED;
     }
-    secrets::take_inherited();
+    secrets::take_inherited(); // Removes the parent's secrets from the environment, which servers would inherit.
     console::respect_dumb_terminal();
-    store_cli::set_host(&store_host::StoreHost);
+    store_cli::set_host(&store_host::StoreHost); // Makes the store's commands print through our console.
     let matches = help::group_subcommands(Arguments::command())
         .after_help(format!("{EXIT_CODES}\nManual: {}", help::manual_location()))
         .try_get_matches();

@@ -36,7 +36,7 @@ pub fn lock_results_dir(directory: &Path) -> Result<File> {
     let shown = directory.display();
     let opened = fs::create_dir_all(directory).and_then(|()| File::open(directory));
     let lock = opened.with_context(|| format!("failed to create {shown}"))?;
-    // Some network file systems have no locks, which is no reason to refuse them.
+    // Some network file systems do not support locks. So ignore all errors except that another process holds the lock.
     if let Err(TryLockError::WouldBlock) = lock.try_lock() {
         bail!(
             "another schism writes its results to {shown}: name another directory with --results"
@@ -61,7 +61,8 @@ pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Whether every command in the record failed with a usage error. Nothing was tested, so the record may be replaced.
+/// Whether every schism invocation in the record ended with a usage error. Then nothing was tested, so the record may
+/// be replaced. A record that `schism merge` wrote is never replaced.
 fn has_only_usage_error(directory: &Path) -> bool {
     let text = decoding::read(directory.join(BatchRecord::FILE)).unwrap_or_default();
     let record = BatchRecord::parse(&String::from_utf8_lossy(&text), directory);
@@ -80,7 +81,7 @@ pub fn find_record_files(root: &Path) -> Result<Vec<PathBuf>> {
     let mut seen = BTreeSet::new();
     let is_searched = |entry: &DirEntry| {
         let path = entry.path();
-        let is_run = || {
+        let is_single_run = || {
             (has(path, "plan.yaml") || crash::SavedState::is_in(path))
                 && !has(path, BatchRecord::FILE)
         };
@@ -88,7 +89,7 @@ pub fn find_record_files(root: &Path) -> Result<Vec<PathBuf>> {
         let is_node_files = path.ends_with("nodes")
             && path.parent().is_some_and(|dir| has(dir, "plan.yaml") || has(dir, Bench::FILE));
         path.is_dir()
-            && !is_run()
+            && !is_single_run()
             && !is_node_files
             && path.canonicalize().is_ok_and(|real| seen.insert(real))
     };

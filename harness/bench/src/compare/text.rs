@@ -11,6 +11,7 @@ use super::{Comparison, Difference, MetricChange, PropertyChange, Ratio, Statist
 
 /// Formats the whole report: the headline, both tables, and the gaps.
 pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
+    const RIGHT_ALIGNED: std::ops::Range<usize> = 1..3; // The columns `before` and `after`.
     let mut text = format!("{}\n", headline(comparison, ruling));
     if !comparison.properties.is_empty() {
         let header = ["violated property", "before", "after", ""].map(str::to_owned);
@@ -20,7 +21,7 @@ pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -
         let examples = paths.map(|path| format!("  such as {path}\n"));
         text.push('\n');
         let below_rows = [String::new()].into_iter().chain(examples); // The header has no example.
-        for (line, example) in align_columns("", &rows, 1..3).lines().zip(below_rows) {
+        for (line, example) in align_columns("", &rows, RIGHT_ALIGNED).lines().zip(below_rows) {
             text.extend([line, "\n", &example]);
         }
     }
@@ -29,7 +30,7 @@ pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -
             ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
         let rows: Vec<_> =
             [header].into_iter().chain(comparison.metrics.iter().map(metric_row)).collect();
-        text.extend(["\n", &align_columns("", &rows, 1..3)]);
+        text.extend(["\n", &align_columns("", &rows, RIGHT_ALIGNED)]);
     }
     text + "\n" + &gaps::text(ruling, WaiverSyntax::Option, style)
 }
@@ -70,7 +71,7 @@ fn property_row(property: &PropertyChange) -> [String; 4] {
     [property.name.replace('\n', " "), before, after, change.to_owned()]
 }
 
-/// Formats a metric's name, such as `register.read p99`, and its medians before and after.
+/// Formats a metric's name, such as `register.read p99`, and its medians before and after. Latencies come in µs.
 pub fn metric_cells(metric: &MetricChange) -> [String; 3] {
     let name = format!("{} {}", metric.metric.subject, metric.metric.statistic);
     let [before, after] = metric.medians.map(|value| match metric.metric.statistic {

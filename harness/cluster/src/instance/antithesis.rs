@@ -12,10 +12,11 @@ use super::{Instance, ProcessCommand};
 
 impl Instance {
     /// Gives the node's next process a new file for its SDK's output. Does nothing for a node without a container.
+    /// A container either has its own image, or runs on this machine's file system.
     pub(super) fn redirect_assertions(&mut self) -> Result<()> {
         if self.assertions.is_none() && self.has_image() {
             let shared = shared_directory(&self.directory);
-            // `program` creates the executable that a test command calls to ask for a period without faults.
+            // A test command can ask for a period without faults by calling an executable. `program` creates that file.
             QuietRequests::below(&shared).program()?;
             self.assertions = Some(AssertionLog::watch_container(&shared, &self.directory)?);
         } else if self.assertions.is_none() && self.start_options.container.is_some() {
@@ -56,7 +57,7 @@ impl Instance {
         }
     }
 
-    /// Keeps a flag file in place while the container is paused. As in Docker, no test command can start in it then.
+    /// Creates a flag file on pause, and removes it on resume or start. While it exists, no test command can start.
     pub(super) fn update_pause_flag(&self, command: &ProcessCommand) -> Result<()> {
         let flag = pause_flag(&self.directory);
         match command {

@@ -1,7 +1,7 @@
-//! The first start of a cluster: starts the nodes, waits until they are ready, and runs the target's `setup` for each
-//! group and then for the cluster. A node starts as soon as its dependencies allow, without waiting for its peers,
-//! because its ready check may need a quorum. A *job* is a node that runs once and exits. A *spare* is a node that
-//! joins the cluster only later, so it is not started here.
+//! Starts a cluster for the first time, and waits until its nodes are ready. Then runs the target's `setup` command for
+//! each *group* (nodes of the same kind), and for the whole cluster. A node starts as soon as its dependencies allow.
+//! It does not wait for its peers, because their ready checks may need a quorum. A *job* is a node that runs once and
+//! exits. A *spare* joins the cluster only later, so it is not started here. To *supervise* is to restart exited nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,9 +28,9 @@ enum Stage {
     Started,
     /// The node has passed the container health check that other nodes wait for.
     Healthy,
-    /// The node has passed the target's ready check. Holds how often its `after-start` command had failed by then.
+    /// The node has passed the target's ready check. The number is how often its `after-start` had failed until then.
     Answering(u32),
-    /// The node's `after-start` has succeeded too (or must wait for `setup`), or the node is a completed job.
+    /// For a server, `after-start` has succeeded too, or is postponed until after `setup`. For a job, it has completed.
     Ready,
 }
 
@@ -41,7 +41,7 @@ struct Launcher<'c> {
     stages: BTreeMap<String, Stage>,
     nodes_with_finished_setup: BTreeSet<String>,
     timeout: Duration,
-    /// The startup deadline. It is reset to `timeout` from now by each first start and setup, but not by a restart.
+    /// Moves to `timeout` from now whenever a node starts for the first time or a setup ends. Restarts do not move it.
     deadline: Instant,
 }
 
@@ -55,19 +55,16 @@ impl Cluster {
         launcher.await_nodes(/* is_after_setup */ false).await?;
         let target = plan.suite.cluster.target();
         let setup = target.setup(&plan.suite, SetupScope::Cluster, &contexts);
-        launcher
-            .cluster
-            .supervise_during(setup)
-            .await?
-            .context("`setup` failed to form a cluster")?;
+        let setup_result = launcher.cluster.supervise_during(setup).await?;
+        setup_result.context("`setup` failed to form a cluster")?;
         launcher.await_nodes(/* is_after_setup */ true).await?;
-        for node in self.nodes.values_mut() {
-            node.supervision.has_test_begun = true;
-        }
+        // From now on an unexpected exit counts as a crash, even if the node's restart policy restarts it.
+        self.nodes.values_mut().for_each(|node| node.supervision.has_test_begun = true);
+        // Tell each simulated disk that its node is up, so that it can make the files of the first start durable.
         members.iter().try_for_each(|name| self.disk(name)?.mark_ready())
     }
 
-    /// Fails if a node has crashed since `start_nodes`, which misses a crash right after the node's ready check.
+    /// Fails if a node has crashed. This catches a crash right after a ready check, which `start_nodes` can miss.
     pub fn check_exits(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             if let Some(why) = node.take_start_failure()? {
@@ -132,15 +129,8 @@ impl<'c> Launcher<'c> {
         }
         let longest = cluster.nodes.values().map(|node| node.launch.startup_timeout).max();
         let timeout = cluster.timeouts.startup.or(longest).unwrap_or_default();
-        let (set_up_nodes, deadline) = (BTreeSet::new(), Instant::now());
-        Ok(Launcher {
-            cluster,
-            dependencies,
-            stages,
-            nodes_with_finished_setup: set_up_nodes,
-            timeout,
-            deadline,
-        })
+        let (nodes_with_finished_setup, deadline) = (BTreeSet::new(), Instant::now());
+        Ok(Launcher { cluster, dependencies, stages, nodes_with_finished_setup, timeout, deadline })
     }
 
     /// Starts the nodes, and waits until the jobs have completed, the others are ready, and all groups are set up.

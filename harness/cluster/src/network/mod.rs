@@ -53,7 +53,8 @@ pub(super) fn check_relay_support(act: &Act, name: &str) -> Result<()> {
     support.map(drop).with_context(|| format!("{name} would have no effect"))
 }
 
-/// Returns the target's own network interfaces, or else one for each node, including support nodes that get no faults.
+/// Returns the network interfaces that the target defines. If it defines none, each node gets one. That includes the
+/// *support* nodes, which run helper services and get no faults. Only nodes in a container image get a default route.
 fn interfaces(suite: &Suite) -> Vec<Interface> {
     if let Some(interfaces) = suite.cluster.target().info.interfaces.clone() {
         return interfaces;
@@ -71,9 +72,9 @@ fn interfaces(suite: &Suite) -> Vec<Interface> {
 /// The network between the nodes of a run.
 #[derive(Debug)]
 pub enum Network {
-    /// Packets between network namespaces.
+    /// Each node has its own network namespace, and the kernel carries packets between them.
     Namespaces(Fabric),
-    /// Bytes that relays forward between processes on loopback.
+    /// All nodes run on loopback, and TCP proxies (*relays*) forward the bytes between them.
     Relays(Relays),
     /// The network between the user's hosts, whose links cannot be impaired.
     Hosts(Hosts),
@@ -88,7 +89,7 @@ impl Network {
         Hosts::connect(plan, &ports(&plan.suite), run).await.map(Network::Hosts)
     }
 
-    /// Builds namespaces if this process runs in the harness's sandbox, which permits that, and otherwise relays.
+    /// Builds network namespaces if this process runs in the harness's sandbox. Outside it, builds relays instead.
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
         if isolation::inside().is_some() {

@@ -10,14 +10,15 @@
 //!     └──► AwaitingDown ──► Changing ──► … remove, replace: the member must be marked down first
 //! ```
 //!
-//! A member that is being removed keeps running, but is partitioned from the others. After the removal, it is first
-//! reconnected to a single member. That member must refuse its writes, which could not reach most of their replicas.
+//! A node that is being removed keeps running, but is partitioned from the others. After the removal, the harness first
+//! reconnects it to a single member. That member must refuse writes from the removed node, because such writes could
+//! not reach most of their replicas.
 //!
 //! A change that has begun is never undone: the fault lasts until the change is complete, even beyond its planned end.
 //!
-//! A request with an unknown outcome may still take effect, so it is retried and never cancelled. Until then, later
-//! membership changes and faults that erase a disk are held back. If the members refuse a joining node, it is
-//! restarted. If they still refuse it at the end of the fault, it stays a spare and the run reports their reason.
+//! A request with an unknown outcome may still take effect, so it is retried and never cancelled. Meanwhile, later
+//! membership changes and faults that erase a disk must wait. If the members refuse a joining node, it is restarted.
+//! If they still refuse it at the end of the fault, it stays a spare and the run reports their reason.
 
 mod change;
 mod planning;
@@ -48,6 +49,7 @@ enum Stage {
     Surveying(JoinHandle<Result<MembershipViews, String>>),
     /// The other members have yet to mark the killed or isolated member down.
     AwaitingDown(JoinHandle<()>),
+    /// A background task polls the members until the change is complete, and returns their final views.
     Changing(JoinHandle<Result<MembershipViews, String>>),
     /// The change is complete, but the member that left still runs.
     AwaitingExit(Box<MembershipViews>),
@@ -60,9 +62,9 @@ pub struct MembershipChange {
     stage: Stage,
     /// Whether the planned end of the fault has come.
     is_ending: Arc<AtomicBool>,
-    /// Whether the members' view includes the change. From then on the fault counts as effective.
+    /// Whether the members' view includes the change. From then on, the run reports that the fault took effect.
     has_begun: Arc<AtomicBool>,
-    /// Why the change is not complete yet. It becomes evidence if the fault does not finish.
+    /// Why the change is not complete yet. If it never completes, the run reports this text.
     wait_reason: watch::Sender<String>,
     started_at: Option<Instant>,
     before: Option<MembershipViews>,
@@ -107,7 +109,7 @@ impl MembershipChange {
         self.stage = Stage::Surveying(spawn(survey_before_change(nodes)));
     }
 
-    /// Whether `survey` lists exactly the nodes of the group that are not spares.
+    /// Whether the newest view in `survey` lists exactly the nodes that the harness itself counts as members.
     fn lists_members(&self, survey: &MembershipViews, cx: &mut FaultContext<'_>) -> bool {
         let peers = cx.cluster.members().peers_of(self.change.node());
         peers.keys().filter(|peer| !cx.cluster.is_spare(peer)).eq(survey.latest.members.keys())
@@ -126,8 +128,8 @@ impl MembershipChange {
             Change::Leave { node } => cx.cluster.members().mark_leaving(&node)?,
             Change::Remove { node, .. } => {
                 cx.cluster.members().mark_leaving(&node)?;
-                let all: Vec<String> = cx.cluster.addresses().into_keys().collect();
-                cx.cluster.links().partition(cx.fault, &Grudge::isolate(&node, &all))?;
+                let all_nodes: Vec<String> = cx.cluster.addresses().into_keys().collect();
+                cx.cluster.links().partition(cx.fault, &Grudge::isolate(&node, &all_nodes))?;
                 self.await_down(node, cx);
                 return Ok(());
             }

@@ -27,9 +27,9 @@ use crate::fault::{FaultTag, FilePattern, selector};
 use crate::schema::values::{DurationText, Selectors};
 use crate::suite::{Suite, ValidationResult, bail_at};
 
-/// The label under which the history notes, for a fault, in which round a scenario started it.
+/// A key in a fault's record in the history. Its value is the round in which a scenario started that fault.
 pub const ROUND_KEY: &str = "scenario round";
-/// The label under which the history notes how many rounds a scenario completed.
+/// A key in a scenario's record in the history. Its value is the number of completed rounds.
 pub const ROUNDS_COMPLETED_KEY: &str = "rounds completed";
 
 /// The built-in scenarios by name.
@@ -46,7 +46,7 @@ pub static BUILT_IN_SCENARIOS: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> =
 pub struct ScenarioAct {
     /// The name in histories and reports.
     pub name: String,
-    /// The nodes that no other fault may kill or pause meanwhile. This is every node, because a step may target any.
+    /// The nodes that no other fault may kill or pause during the scenario: all of them, because a step may target any.
     pub reserved: Vec<String>,
     /// The nodes that its selectors choose from.
     pub nodes: Vec<String>,
@@ -66,7 +66,7 @@ pub struct ScenarioAct {
     pub round: Option<usize>,
     /// The steps of one round.
     pub steps: Vec<ScenarioStep>,
-    /// In an interactive session (`schism up`), the kinds of faults for which the cluster was set up. Otherwise `None`.
+    /// Set only in an interactive session (`schism up`). Lists the kinds of faults that the running cluster supports.
     #[serde(skip)]
     pub live_tags: Option<Vec<FaultTag>>,
 }
@@ -99,6 +99,8 @@ pub enum ScenarioStep {
     ResumeClients(Selection),
 }
 
+// In the help texts below, `leader`, `follower`, `others` and `new-leader` are selectors. A *role* is a named group of
+// nodes, such as one shard, which may have its own leader.
 /// An event that a scenario waits for.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]

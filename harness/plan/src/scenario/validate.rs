@@ -17,7 +17,7 @@ pub fn validate(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Va
         validate_step(step, &mut bindings, &mut active, suite)
             .map_err(|error| error.within(path))?;
         if *step == ScenarioStep::Await(Trigger::Leader) {
-            // The leader may have changed, so the following steps bind their selectors anew.
+            // The leader may have changed, so the remaining steps get fresh bindings. Only `new-leader` keeps its node.
             let fresh = super::initial_bindings(&steps[index + 1..], bindings.all, suite);
             bindings = NodeBindings { new_leader: bindings.new_leader, ..fresh };
         }
@@ -45,15 +45,16 @@ pub fn validate_step<'s>(
     active: &mut Vec<&'s str>,
     suite: &Suite,
 ) -> ValidationResult {
-    let invalid = |why: &str| ValidationError::at(&[], why);
-    // Validation assumes that the first node leads, so the second one stands for a newly elected leader.
+    let step_path = &[]; // Errors point at the step itself, so their YAML path is empty. The caller adds the prefix.
+    let invalid = |why: &str| ValidationError::at(step_path, why);
+    // No cluster runs yet, so we pretend that the first node of `bindings.order` leads, and the second is elected next.
     let second_node =
         |nodes: &[String]| nodes.get(1).cloned().ok_or(invalid("needs a second node"));
     if step.needs_leader() {
-        require_leader(suite, &[])?;
+        require_leader(suite, step_path)?;
     }
     if let Some(selection) = step.selection() {
-        selection.nodes(bindings, suite).map_err(|error| error.truncated_to(&[]))?;
+        selection.nodes(bindings, suite).map_err(|error| error.truncated_to(step_path))?;
     }
     match step {
         ScenarioStep::Start(fault) => {
@@ -72,9 +73,9 @@ pub fn validate_step<'s>(
         ScenarioStep::Await(Trigger::NewLeader) => {
             bindings.new_leader = Some(second_node(&bindings.order)?);
         }
-        ScenarioStep::Await(Trigger::LeaderOf(role)) => drop(suite.nodes_of_role(role, &[])?),
+        ScenarioStep::Await(Trigger::LeaderOf(role)) => drop(suite.nodes_of_role(role, step_path)?),
         ScenarioStep::Await(Trigger::NewLeaderOf(role)) => {
-            bindings.new_leader = Some(second_node(&suite.nodes_of_role(role, &[])?)?);
+            bindings.new_leader = Some(second_node(&suite.nodes_of_role(role, step_path)?)?);
         }
         ScenarioStep::Await(Trigger::Log { pattern, .. }) => {
             Regex::new(pattern)

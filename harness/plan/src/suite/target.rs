@@ -13,7 +13,7 @@ impl ClusterSpec {
         self.try_target().expect("a valid suite has a valid target")
     }
 
-    /// Returns the target of a suite that may be invalid. The node count is clamped, because validation reports it.
+    /// Returns the target even if the suite is invalid. A bad node count is clamped here, and reported by validation.
     pub fn try_target(&self) -> ValidationResult<Arc<ResolvedTarget>> {
         self.resolved.resolve(self.target.as_ref(), self.node_names(self.nodes.clamp(1, NODES_MAX)))
     }
@@ -75,19 +75,21 @@ impl ClusterSpec {
     }
 
     /// Whether the files written during the first start are made durable, so that a power loss cannot destroy them.
+    /// The suite key `settle` turns this off. It applies only if the harness intercepts the target's file operations.
     pub fn syncs_first_start(&self) -> bool {
         self.settle.unwrap_or(true) && self.supports(Capability::FileOperations)
     }
 
-    /// Whether a run must show that tombstones were removed ("reaped"), because the suite sets `reap-every`.
+    /// Whether a run must show that tombstones were removed ("reaped"). The suite asks for that with `reap-every`.
+    /// The check also needs `Capability::Placement`, which means that the harness knows which nodes hold each key.
     pub fn must_reap_tombstones(&self) -> bool {
         self.reap_every.is_some() && self.supports(Capability::Placement)
     }
 }
 
 impl Suite {
-    /// Returns each replica set that elects no leader, so that the harness must promote a new primary. Such a set
-    /// is the main cluster, or a *role* (named node group) that runs a built-in ("ready-made") target.
+    /// Some databases elect no leader, so the harness must promote a new primary itself. Returns the nodes of each such
+    /// replica set: the main cluster, or a *role* (named node group) that runs a built-in target (`ready_made`).
     pub fn failover_sets(&self) -> Vec<Vec<String>> {
         let main_set = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
         let mut roles = self.tested_groups();

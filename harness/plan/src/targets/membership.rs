@@ -40,11 +40,11 @@ pub struct MembershipView {
     pub members: BTreeMap<String, Member>,
     /// The name of the current step, if a change is in progress.
     pub phase: Option<String>,
-    /// The node's remaining work for the last change, such as `has yet to copy 3 shards`. Messages prepend its name.
+    /// The node's remaining work for the last change, as words that follow its name: `has yet to copy 3 shards`.
     pub backlog: Option<String>,
     /// The bytes that the node has received from other replicas since its start.
     pub received_bytes: u64,
-    /// Whether the target has no epochs. Views are then compared by their members.
+    /// Whether the database does not version its membership. `epoch` is then ignored, and member lists are compared.
     pub lacks_epoch: bool,
 }
 
@@ -79,7 +79,7 @@ pub struct Member {
     pub weight: Option<u32>,
     /// The fraction of all keys of which it is the first replica, if that is known.
     pub share: Option<f64>,
-    /// If it replaced a member and took over its positions on the hash ring, the name that is hashed to get them.
+    /// Ring positions are hashes of a name. If this member took over another's positions, this holds that other name.
     pub token_seed: Option<String>,
 }
 

@@ -1,6 +1,6 @@
-//! Takes operations of a wanted kind, such as a read or an update, from a workload's generator, for use outside the
-//! clients' normal loop. Other operations are skipped. A generator may wait for the outcome of each operation, so it is
-//! told that the skipped ones have failed.
+//! The harness sometimes needs one operation of a given kind, such as a read that shows whether a node has recovered.
+//! This module draws from a workload's generator until that kind appears, and skips the other operations. A generator
+//! may wait for the outcome of each operation, so it is told that the skipped ones have failed.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -16,7 +16,7 @@ use crate::lock;
 /// If the generator yields no operation of a kind in this many draws, it is assumed to have none.
 const DRAWS_MAX: usize = 5_000;
 
-/// Draws operations from a generator. A generator serves one worker (client) per call, so the `workers` take turns.
+/// Draws operations from a generator. Each draw must name a worker (client), so the sampler rotates through `workers`.
 pub(crate) struct OperationSampler {
     workload: Arc<dyn Workload>,
     generator: SharedGenerator,
@@ -52,8 +52,8 @@ impl OperationSampler {
     /// Returns the next operation of the `wanted` kind. The caller must pass its result to [`Self::report_outcome`].
     pub(crate) fn next_of_kind(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
-        // Prefer unused keys for user-defined operations, which may be refused by design, such as rewriting an
-        // immutable key.
+        // A user-defined workload may refuse a second operation on a key, for example if keys are immutable. So prefer
+        // a key that has not been tried.
         let prefers_new_key = self.workload.describe().datatype == Datatype::Custom;
         let is_wanted = |kind: Option<&OperationKind>, next: &Invocation| {
             kind.is_some_and(|kind| can_substitute(kind, wanted)) || is_call_of(next, wanted)
@@ -66,24 +66,25 @@ impl OperationSampler {
         next
     }
 
-    /// Returns the next operation that calls `function` or may change data.
+    /// Returns the next operation that either has the name in `function`, or is not a read.
     pub(crate) fn next_call_or_update(&mut self, function: &OperationKind) -> Option<Invocation> {
         self.find(|kind, next| is_call_of(next, function) || kind != Some(&OperationKind::Read))
     }
 
     pub(crate) fn report_outcome(&self, invocation: &Invocation, completion: Completion) {
         let mut generator = lock(&self.generator);
-        let mut event = invoke_event(self.workers[0], "", invocation);
+        let mut event = invoke_event(self.workers[0], /* node */ "", invocation);
         generator.observe(&event);
         apply_completion(&mut event, completion);
         generator.observe(&event);
     }
 
+    /// Draws until `is_wanted` accepts an operation. The worker whose turn it is stands first in `workers`.
     fn find(
         &mut self,
         mut is_wanted: impl FnMut(Option<&OperationKind>, &Invocation) -> bool,
     ) -> Option<Invocation> {
-        self.workers.first()?;
+        self.workers.first()?; // Without a worker, nothing can be drawn.
         for _ in 0..DRAWS_MAX {
             self.workers.rotate_left(1);
             let Some(next) = lock(&self.generator).next(self.workers[0]) else { continue };

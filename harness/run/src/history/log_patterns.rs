@@ -13,8 +13,9 @@ use results::RunDirectory;
 
 const LINES_PER_PATTERN_MAX: usize = 50;
 
-/// Records an `Assertions` event for each node that has patterns, and returns the matching lines in log order. Each
-/// distinct line is a separate failure, so that one which the suite lists as known cannot hide a new one.
+/// Returns the matching lines in log order. Also records an `Assertions` event for each searched node, in which a
+/// pattern counts as passed if no line matches it. Each distinct matching line is a separate failure. Otherwise a line
+/// that the suite lists as a known failure could hide a new one.
 pub fn search_logs(
     cluster: &Cluster,
     directory: &RunDirectory,
@@ -32,7 +33,7 @@ pub fn search_logs(
         let Some(search) = search else { continue };
         if let Some(limitation) = search.limitation() {
             let not_checked = vec![format!("`fail-on-log` on {node} for {limitation}")];
-            record(Limits { not_checked, ..Limits::default() }.to_event(0))?;
+            record(Limits { not_checked, ..Limits::default() }.to_event(/* time */ 0))?;
         }
         let mut note = Assertions { node: node.clone(), ..Assertions::default() };
         for (pattern, matches) in state.launch.fail_on_log.iter().zip(search.matches) {
@@ -40,13 +41,14 @@ pub fn search_logs(
             lines.extend(matches.examples.iter().map(|it| ((node, it.number), it.quote.clone())));
             note.failed.extend(failures(pattern, matches, shapes.entry(pattern).or_default()));
         }
-        record(note.to_event(0))?;
+        record(note.to_event(/* time */ 0))?;
     }
     Ok(lines.into_values().collect())
 }
 
-/// Returns a name and a description for each match. The checker merges failures with equal names, so different messages
-/// get different numbers. `shapes` numbers the messages of all nodes, ignoring variable parts such as times.
+/// Returns a name and a description for each match. A line's *shape* is its text without variable parts such as times.
+/// The checker merges failures with equal names, so each shape gets its own name: `panic`, `panic (2)`, and so on.
+/// `shapes` holds the shapes seen so far for this pattern, on any node.
 fn failures(
     pattern: &str,
     matches: Matches,

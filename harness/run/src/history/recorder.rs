@@ -54,7 +54,6 @@ struct HistoryWriter {
     oldest_event_time: Option<u64>,
     /// The next unused process number. As in Jepsen, a *process* is a logical client with one operation at a time.
     next_process: u32,
-    /// Why no more events can be recorded.
     closed: Option<CloseReason>,
     observers: Vec<Weak<Mutex<dyn Observer>>>,
 }
@@ -74,7 +73,7 @@ pub struct EventCounts<Count = u64> {
     pub ok: Count,
     /// Completions of operations that did not happen.
     pub fail: Count,
-    /// Completions of operations that may have happened.
+    /// Completions of operations whose outcome is unknown, which Jepsen calls `info`.
     pub info: Count,
     /// Faults that became active.
     pub faults: Count,
@@ -111,7 +110,7 @@ impl Recorder {
 
     /// Records to the open `file`. `path` is only used in errors.
     pub(crate) fn from_file(file: File, path: &Path, clock: RunClock) -> Recorder {
-        let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
+        let buffer = Vec::with_capacity(BUFFER_BYTES + 4096); // Leaves room for the line that crosses the limit.
         let writer = Mutex::new(HistoryWriter {
             file,
             buffer,

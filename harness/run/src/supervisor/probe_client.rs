@@ -23,8 +23,7 @@ pub(crate) struct ProbeClient {
     /// Doubles after each timeout, up to `timeout_max`, so that a slow server can succeed.
     timeout: Duration,
     timeout_max: Duration,
-    /// The latency of the last successful operation.
-    pub(crate) last_latency: Duration,
+    pub(crate) last_latency: Duration, // Only successful operations count.
     /// How the last operation failed. The value is meaningless if that operation succeeded.
     pub(crate) last_failure: RequestFailure,
     recorder: Recorder,
@@ -40,7 +39,8 @@ impl ProbeClient {
     ) -> ProbeClient {
         let suite = &run.plan.suite;
         let workload_timeouts = suite.workloads.iter().map(|workload| workload.timeout);
-        // After the recovery deadline, no time is left to double the timeout repeatedly, so it starts long.
+        // The first timeout is the longest of several candidates. If the nodes' time to recover is already over, there
+        // is no time to double it step by step, so a tenth of the recovery timeout becomes a candidate too.
         let is_late = timer.elapsed() >= suite.recovery_timeout();
         let late_timeout = is_late.then(|| suite.recovery_timeout() / 10);
         let timeouts = workload_timeouts.chain(late_timeout).chain([timer.slowest_answer * 2]);
@@ -81,7 +81,7 @@ impl ProbeClient {
                 Err(error) => {
                     // A `BrokenClient` is a failure of the client itself, not of the node, and aborts the run.
                     BrokenClient::from_connect_error(&error).cloned().map_or(Ok(()), Err)?;
-                    self.last_failure = self.classify(start, false);
+                    self.last_failure = self.classify(start, /* has_reply */ false);
                     return Ok(Completion::Fail(error.to_string()));
                 }
             },
@@ -96,6 +96,7 @@ impl ProbeClient {
         recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
         let start = Instant::now();
         let completion = client.invoke(invocation).await;
+        // The node has replied if the connection still works, or if it refused writes and sent the client elsewhere.
         self.last_failure = self.classify(start, client.is_usable() || client.should_switch_node());
         apply_completion(&mut event, completion.clone());
         recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;

@@ -33,8 +33,8 @@ impl RecoveryGate {
         gate
     }
 
-    /// Whether the next fault or phase, which is already delayed by `waited`, must wait longer. It must while a tracker
-    /// has seen neither a recovery nor a lasting outage, but at most for the time that the tracker needs to decide.
+    /// Whether the next fault or phase must wait longer, after it has already `waited`. It waits while a tracker has
+    /// seen neither a recovery nor a lasting outage. Each tracker limits that wait to its `wait_max`.
     pub(crate) fn must_wait(&self, waited: Duration) -> bool {
         self.trackers.iter().any(|tracker| {
             let tracker = lock(tracker);

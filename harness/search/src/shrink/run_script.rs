@@ -30,16 +30,14 @@ pub(super) struct RunScript {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct ScriptedOperation {
-    workload: usize,
-    process: u32, // The number of the client.
+    workload: usize, // An index into the suite's workloads.
+    process: u32,    // The number of the client.
     node: String,
-    /// The operation's function, such as `read`, as in Jepsen's `:f`.
-    pub(super) f: Function,
+    pub(super) f: Function, // The operation's name, such as `read`, as in Jepsen's `:f`.
     pub(super) key: String,
     value: Value,
     began: Duration,
-    /// When the client got a reply, or gave up.
-    ended: Duration,
+    ended: Duration,               // When the client got a reply, or gave up.
     pub(super) is_abandoned: bool, // Whether the client disconnected on purpose before the reply.
 }
 
@@ -54,21 +52,23 @@ impl ScriptedOperation {
 impl RunScript {
     /// Returns the script of a run of `plan`. It omits the final reads, because every replay adds its own.
     pub(super) fn from_history(plan: &Plan, history: &History) -> RunScript {
-        let workload = |key: &str| {
+        let workload_of_key = |key: &str| {
             let prefix = key.split_once(':')?.0;
-            plan.suite.workloads.iter().position(|load| load.workload.keyspace() == prefix)
+            plan.suite.workloads.iter().position(|entry| entry.workload.keyspace() == prefix)
         };
         let phases = history.phases();
-        let end_of_load =
+        // Clients stop at the phase `quiesce`. Keep their operations, but not the direct reads of a single replica.
+        let clients_end =
             phases.iter().find(|(name, ..)| name == Phase::QUIESCE).map(|(_, begin, _)| *begin);
         let requests = history.operations().iter().filter(|operation| {
-            operation.is_coordinated() && end_of_load.is_none_or(|end| operation.began < end)
+            operation.is_coordinated() && clients_end.is_none_or(|end| operation.began < end)
         });
         let scripted = |operation: &Operation| {
             let key = operation.key.clone()?;
             let began = Duration::from_nanos(operation.began);
             Some(ScriptedOperation {
-                workload: workload(&key)?,
+                workload: workload_of_key(&key)?,
+                // As in Jepsen, a client's process number grows by the client count after each unknown outcome.
                 process: operation.process % plan.clients.len() as u32,
                 node: operation.node.clone()?,
                 f: operation.f.clone(),
@@ -85,7 +85,7 @@ impl RunScript {
         }
     }
 
-    /// Returns a script with only the `wanted` operations, and without the faults that began after they had ended.
+    /// Returns a script with only the `wanted` operations. Faults that began after the last of them ended are dropped.
     pub(super) fn restricted_to(&self, wanted: &[Operation]) -> RunScript {
         let is_wanted = |own: &&ScriptedOperation| wanted.iter().any(|other| own.matches(other));
         let end = wanted.iter().map(|op| op.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
@@ -138,6 +138,7 @@ impl RunScript {
 
     /// Returns a plan that runs this script `copies` times at once, on separate keys, in the cluster of `original`.
     pub(super) fn to_plan(&self, original: &Plan, copies: u32) -> Plan {
+        // Each distinct (process, node, workload) is a *slot*, and becomes one client of the new plan.
         let mut slots: Vec<(u32, &str, usize)> = Vec::new();
         let mut lines = Vec::new();
         for operation in &self.operations {
@@ -146,10 +147,10 @@ impl RunScript {
                 slots.push(slot);
                 slots.len() - 1
             });
-            let before = self.operations.iter().filter(|other| other.ended <= operation.began);
+            let finished = self.operations.iter().filter(|other| other.ended <= operation.began);
             lines.push(ScriptLine {
                 at: round_to_millis(operation.began),
-                after: before.count() as u64,
+                after: finished.count() as u64, // The replay waits until this many operations have ended.
                 client: client as u32,
                 f: operation.f.clone(),
                 key: operation.key.clone(),
@@ -192,8 +193,7 @@ fn fault_duration(at: Duration, end: Duration) -> Duration {
     round_to_millis(end.saturating_sub(at)).max(Duration::from_millis(1))
 }
 
-/// Returns `plan` with exactly these faults. The fault entries of its suite are removed, because
-/// the plan now lists every fault.
+/// Returns `plan` with exactly these faults. Its suite's fault entries are removed, because the plan now lists all.
 pub(super) fn with_faults(mut plan: Plan, faults: &[PlannedFault]) -> Plan {
     plan.suite.faults.clear();
     plan.suite.swarm = false;

@@ -125,8 +125,8 @@ fn search(
             }
         }
     }
-    let candidates =
-        &builds[first_bad(bad_index, |index| test_build(index).map(|result| result.verdict()))?];
+    let verdict_of_build = |index| test_build(index).map(|result| result.verdict());
+    let candidates = &builds[first_bad(bad_index, verdict_of_build)?];
     let answer = if let [first] = candidates {
         format!("{} is the first bad build", first.display())
     } else {
@@ -134,14 +134,13 @@ fn search(
         let names = itertools::join(candidates.iter().map(|build| build.display()), "\n  ");
         format!("{head}\n  {names}")
     };
-    // With several candidates the verdict is unknown (exit code 2); with one it is valid (exit code 0).
+    // The verdict rates the search itself: it is valid (exit code 0) with one candidate, and unknown (2) with several.
     let ambiguity = (candidates.len() > 1).then(|| checker::Reason::NotExercised.because(&answer));
     let verdict = Verdict::of(/* is_violated */ false, ambiguity.as_slice());
-    // The *scope* lists what the runs have and have not checked.
-    let scope = executor.scope();
+    let scope = executor.scope(); // Lists what the runs have and have not checked.
     print_error(scope.text(style()).trim_end());
-    let case = reporter.new_case(&arguments.what, "first bad build", verdict);
+    let junit_case = reporter.new_case(&arguments.what, "first bad build", verdict);
     let (message, details) = (answer.clone(), answer.clone());
-    reporter.add(Run { message, details, directory: kept_dir, scope, ..case });
+    reporter.add(Run { message, details, directory: kept_dir, scope, ..junit_case });
     print_text(&answer).map(|()| exit_code(verdict))
 }

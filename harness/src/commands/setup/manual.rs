@@ -41,7 +41,7 @@ pub(crate) fn completions(
     Ok(0)
 }
 
-/// Renames each page's EXTRA section (clap's `after_help`) to NOTES, and adds `.nf` so that `man` does not reflow it.
+/// Renames each page's EXTRA section (clap's `after_help`) to NOTES. Roff's `.nf` and `.fi` keep its line breaks.
 fn preserve_notes_layout(directory: &Path) -> io::Result<()> {
     for page in fs::read_dir(directory)? {
         let path = page?.path();
@@ -57,10 +57,9 @@ fn preserve_notes_layout(directory: &Path) -> io::Result<()> {
 
 pub(crate) fn man(arguments: &ManArguments, command: Command) -> Result<u8, Failure> {
     let directory = &arguments.directory;
-    let written = fs::create_dir_all(directory)
+    fs::create_dir_all(directory)
         .and_then(|()| clap_mangen::generate_to(command, directory))
-        .and_then(|()| preserve_notes_layout(directory));
-    written
+        .and_then(|()| preserve_notes_layout(directory))
         .with_context(|| format!("failed to write man pages to {}", directory.display()))
         .map_err(Failure::harness)?;
     Ok(0)

@@ -1,6 +1,6 @@
-//! Confirms that the fault `reconfigure` took effect. A node has *adopted* the new configuration once it reports the
-//! replica sets (groups of nodes that share keys) that follow from it. Each node is polled from its restart on. One
-//! poll at the end would not do, because another fault may stop the first node before the last one is back.
+//! Confirms that the fault `reconfigure`, which restarts nodes with a new configuration, took effect. A node has
+//! *adopted* the configuration once it reports the expected replica sets (groups of nodes that share keys). Each node
+//! is polled from its restart on, because another fault may stop it again before the last node is back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -19,12 +19,11 @@ pub(super) const NEW_CONFIGURATION: &str = "the new one";
 const OTHER_CONFIGURATION: &str = "another one";
 const UNKNOWN: &str = "unknown: it does not answer";
 
-/// Polls each node in a background task until it reports the configuration `next`. Dropping this stops the tasks.
+/// Polls each node in a background task until it reports `new_configuration`. Dropping this stops the tasks.
 pub(super) struct AdoptionWatch {
     new_configuration: Configuration,
     nodes: BTreeMap<String, SocketAddr>,
-    /// Each task returns the name of its node once that node has adopted the configuration.
-    tasks: JoinSet<String>,
+    tasks: JoinSet<String>, // Each task returns the name of its node once that node has adopted the configuration.
     adopted: BTreeSet<String>,
 }
 

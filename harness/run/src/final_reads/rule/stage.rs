@@ -1,11 +1,13 @@
 //! Decides when a stage of the final reads (the reads after the faults) ends. A stage repeats one kind of read for one
 //! workload in rounds, each of which asks every node. A round "passes" if no data or answer is left to wait for.
-//! - Missing data is read again until its deadline. If a round that begins later still lacks it, that is a violation.
-//! - If an overloaded machine stalled the nodes, client reads get more time to return data that the replicas hold.
-//! - A required node that does not answer is asked again until its timeout.
-//! - The stage ends when three consecutive rounds over all keys pass, once the suite's `background-work` time is over.
-//! - A replica that has regressed (lost data that it had shown) may be resyncing, so more rounds must pass, all after
-//!   the deadline. Times and durations in this file are in nanoseconds.
+//! - Missing data is read again until a deadline. If a round that begins after that still lacks it, it is a violation.
+//! - An overloaded machine may stall the nodes. Client reads then get more time to return data that the replicas hold.
+//! - If a node must answer but does not, it is asked again until a timeout.
+//! - The stage ends after three passing rounds in a row. They must read all keys, and begin after the time that the
+//!   suite allows for `background-work`.
+//! - A replica that *regresses* (loses data it had shown) may be resyncing. Then 8 rounds must pass after the deadline.
+//!
+//! A round's `note` is its record in the history, and `note.reads` is its kind. All times are in nanoseconds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -38,7 +40,7 @@ pub(super) struct ReadStage<'a> {
     pub(super) workload: &'a CheckedWorkload,
     pub(super) kind: RoundKind,
     invocations: Vec<Invocation>,
-    /// The workload's rounds so far, in this stage and the earlier ones.
+    /// The workload's rounds so far, in this stage and the earlier ones. Stages run in the order of `RoundKind`.
     rounds: Vec<RoundAnswers<'a>>,
     /// Whether any check depends on this stage's reads. If not, one round is enough.
     has_obligations: bool,
@@ -58,7 +60,7 @@ impl<'a> ReadStage<'a> {
             let answers = RoundAnswers::evaluate(cx, workload, round, rounds.last());
             rounds.push(answers);
         }
-        // A `Ready` target cannot compare its replicas itself, so the reads must.
+        // The state `Ready` means that the database cannot tell whether its replicas are equal, so reads must show it.
         let must_compare_replicas =
             cx.cluster_state.target == TargetState::Ready && kind <= RoundKind::Comparison;
         let mut stage = ReadStage {
@@ -85,15 +87,16 @@ impl<'a> ReadStage<'a> {
         self.own_rounds().last()
     }
 
-    /// Returns the stage's deadline. Once a round has begun after it, the deadline no longer moves.
+    /// Returns the stage's deadline, and when to give up on the stage. Once a round begins past the deadline, it stays.
     fn deadlines(&self) -> StageDeadlines {
         if let Some(last) = self.last_round().filter(|last| last.round.is_past_deadline()) {
             return StageDeadlines { deadline: last.round.note.due, give_up_at: u64::MAX };
         }
         let mut recovered_at = Some(self.cx.deadlines.start);
         for rounds in self.rounds.chunk_by(|a, b| a.round.note.reads == b.round.note.reads) {
-            // The deadline counts from when all required nodes answer. For a drain (reading a queue until it is empty),
-            // it counts from the round's end, because unacknowledged messages are redelivered only then.
+            // The deadline counts from the end of the first round in which all required nodes answered. If a stage's
+            // first round is such a round, the earlier start time stays. The exception is a drain (reading a queue
+            // until it is empty), because unacknowledged messages are redelivered only after that round.
             let is_drain = rounds[0].round.note.reads == RoundKind::Drain;
             recovered_at = match rounds.iter().position(|round| !round.awaits_recovery) {
                 Some(0) if !is_drain => recovered_at,
@@ -107,7 +110,7 @@ impl<'a> ReadStage<'a> {
         self.last_round()?.missing_answers.first()
     }
 
-    /// Returns until when to keep asking the nodes that the latest round lacks answers from. `None`: do not wait.
+    /// If some nodes did not answer in the latest round, returns until when to ask them. `None` means not to wait.
     fn answers_awaited_until(&self) -> Option<u64> {
         let last = self.last_round().filter(|last| !last.missing_answers.is_empty())?;
         let newest_first = self.rounds.iter().rev();
@@ -128,7 +131,7 @@ impl<'a> ReadStage<'a> {
     /// Returns how many consecutive full rounds have passed, up to and including the latest.
     fn passes_in_a_row(&self) -> usize {
         let last = self.last_round().filter(|last| self.passes() && !last.round.note.is_sample);
-        last.map_or(0, |last| last.round.note.held + 1)
+        last.map_or(0, |last| last.round.note.held + 1) // `held` counts the passing rounds directly before it.
     }
 
     /// Returns the time from which rounds that pass count towards ending the stage.
@@ -146,7 +149,7 @@ impl<'a> ReadStage<'a> {
             return true;
         }
         let needed = match self.kind {
-            // `schism crash-points` checks many simulated crashes, and reads the data after each twice anyway.
+            // After a simulated crash, one round is enough: `schism crash-points` checks each such state twice anyway.
             _ if self.cx.is_crash_state() || !self.has_obligations => 1,
             // Draining a queue consumes its messages, so a further round could not confirm them.
             RoundKind::Drain if self.workload.awaits(AwaitedData::Messages) => 1,
@@ -169,7 +172,6 @@ impl<'a> ReadStage<'a> {
             .then_some(last.ended)
     }
 
-    /// Returns when the next round begins.
     pub(super) fn next_wait(&self) -> WaitRequest {
         let Some(last) = self.last_round() else { return WaitRequest { until: 0, awaited: None } };
         let keyspace = self.workload.keyspace();

@@ -32,14 +32,15 @@ pub(crate) fn replay_crash_state(
     if dir_guard.is_none() {
         print_error("note: the state was moved, so its commands run in the current directory");
     }
+    // The program under test is either a server that a saved plan describes, or plain shell commands.
     let plan = match &state.subject {
         SubjectSpec::Server(plan) => Some(parse_saved_plan(plan)?),
         SubjectSpec::Commands(..) => None,
     };
     enter_sandbox(plan.as_ref())?;
-    let executor = Executor::new(None, None, "").map_err(Failure::harness)?;
-    // The failure that `schism crash-points` found, and saved with this state.
-    let original = SavedCause::read(&recorded.path);
+    let (jobs, time_limit, run_options) = (None, None, "");
+    let executor = Executor::new(jobs, time_limit, run_options).map_err(Failure::harness)?;
+    let original = SavedCause::read(&recorded.path); // The failure that `schism crash-points` saved with this state.
     for _ in 0..times {
         let Some(mut symptom) = state.check(&recorded.path, &executor).map_err(classify_error)?
         else {
@@ -52,10 +53,11 @@ pub(crate) fn replay_crash_state(
             return Ok(original.finding(&Some(symptom)));
         }
     }
-    Ok(original.finding(&None))
+    Ok(original.finding(/* symptom */ &None))
 }
 
-/// Prints the saved symptom if the new one differs. A program that newly fails to start makes the result Unknown.
+/// Prints the saved symptom if the new one differs. If the program cannot even be executed now, but could be then, the
+/// replay proves nothing, so `symptom` is changed to undecided.
 fn compare_with_saved(symptom: &mut Symptom, original: &SavedCause) -> Result<(), Failure> {
     if original.has_symptom(symptom) {
         return Ok(());

@@ -52,6 +52,7 @@ pub(super) fn check_history<'a>(
 ) -> Result<HistoryResult<'a>, Failure> {
     let source = HistorySource::find(path).map_err(Failure::usage)?;
     let needs_plan = arguments.named_properties.is_empty();
+    // If the user names the properties to check, a saved run that lacks its plan is checked as a bare history.
     let run = source.run.as_ref().filter(|run| needs_plan || run.plan_file().exists());
     if let Some(option) = run.and(arguments.option_conflicting_with_plan()) {
         bail_usage!(
@@ -61,6 +62,7 @@ pub(super) fn check_history<'a>(
         );
     }
     let waivers = &arguments.waive.waivers;
+    // A run may lack its history, for example because the file held secrets. Then report its saved findings.
     if !arguments.needs_history()
         && let Some(findings) = run.and_then(RecordedRun::findings_without_history)
     {
@@ -79,14 +81,16 @@ pub(super) fn check_history<'a>(
     };
     let (history, selected) = check.read_and_check()?;
     let plan = run.and_then(|run| run.load_plan_for_check().ok());
-    let planned = plan.iter().flat_map(|plan| &plan.suite.waive);
-    let result = HistoryResult::new(path, selected, &planned.chain(waivers).cloned().collect_vec());
+    let all_waivers = plan.iter().flat_map(|plan| &plan.suite.waive).chain(waivers);
+    let result = HistoryResult::new(path, selected, &all_waivers.cloned().collect_vec());
     let known_failures = plan.as_ref().map(|plan| &plan.suite.known_failures);
+    let symptoms = results::Symptom::all(&result.findings, Some(&history), /* known */ None);
     Ok(HistoryResult {
-        symptoms: Some(results::Symptom::all(&result.findings, Some(&history), None)),
+        symptoms: Some(symptoms),
         faults: history.faults(),
-        known: known_failures
-            .and_then(|known| KnownOutcome::of_run(known, &result.findings, false)),
+        known: known_failures.and_then(|known| {
+            KnownOutcome::of_run(known, &result.findings, /* is_interrupted */ false)
+        }),
         warnings: check.warnings,
         ..result
     })
@@ -97,20 +101,21 @@ impl HistoryCheck<'_> {
         if let Some(path) = &self.arguments.certificate {
             certificate::ensure_safe_to_write(&self.guard, path).map_err(Failure::usage)?;
         }
-        let mut timed = self.read(Order::Recorded).map_err(Failure::usage)?;
-        self.record_input_problems(&timed.history);
+        let mut reading = self.read(Order::Recorded).map_err(Failure::usage)?;
+        self.record_input_problems(&reading.history);
+        // A *certificate* is a saved proof of a verdict. With `--verify`, it is checked in place of a new search.
         let mut selected = if let Some(path) = &self.arguments.verify {
-            certificate::verify(&timed.history, path, self.run).map_err(Failure::usage)?
+            certificate::verify(&reading.history, path, self.run).map_err(Failure::usage)?
         } else {
-            self.check(&mut timed)?
+            self.check(&mut reading)?
         };
         if let Some(first) = self.gaps.first() {
             let finding = Finding::unknown(INPUT_FINDING, first);
             selected.findings.push(finding.with_undecided(self.gaps.clone()));
         }
         selected.not_checked.append(&mut self.not_checked);
-        selected.not_checked.extend(results::batch::Scope::gaps_in(&timed.history));
-        Ok((timed.history, selected))
+        selected.not_checked.extend(results::batch::Scope::gaps_in(&reading.history));
+        Ok((reading.history, selected))
     }
 
     fn read(&self, order: Order) -> anyhow::Result<TimedHistory> {
@@ -132,6 +137,7 @@ impl HistoryCheck<'_> {
         input.warnings.iter().for_each(|warning| self.warn(warning.clone()));
         self.gaps.extend(input.truncation.iter().map(|why| Reason::IncompleteHistory.because(why)));
         let source = self.source;
+        // A report of etcd's robustness tests has several files per client. If one with events is unread, it is a gap.
         for file in &source.unread {
             let warning = format!("{} is empty or was not read", file.display());
             if self.path.is_dir() && HistorySource::is_etcd_event_file(file) {
