@@ -71,9 +71,9 @@ impl Cluster {
         Ok(())
     }
 
-    /// Polls a pending shutdown until `wait` after it began. Starts the node again if it exits or is killed meanwhile.
+    /// Starts a stopping node again once it has exited. Returns early if the shutdown has lasted longer than `wait`.
     async fn advance_restart(&mut self, name: &str, wait: Duration) -> Result<()> {
-        let signal_is_kill = self.local_instance(name).is_ok_and(|local| local.stops_by_kill());
+        let stops_by_sigkill = self.local_instance(name).is_ok_and(|local| local.stops_by_kill());
         let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
         let Some(PendingRestart { fault, began, log_length, .. }) = node.pending_restart else {
             return Ok(());
@@ -92,7 +92,7 @@ impl Cluster {
             sleep(POLL_INTERVAL).await;
         };
         node.record_exit(shutdown.exit);
-        if shutdown.killed_after.is_none() && !signal_is_kill {
+        if shutdown.killed_after.is_none() && !stops_by_sigkill {
             node.check_shutdown(shutdown.exit, log_length, ShutdownScope::Alone)?; // Reports an unclean exit.
         }
         node.shutdowns.insert(fault, shutdown);

@@ -1,6 +1,6 @@
-//! Changes the verdict on a failed *test command* (a user's program that tests the servers) from Invalid to Unknown, if
-//! the disk for the run's results was full at the time. The harness ends the run when it notices a full disk, but a
-//! command may fail before that. Other violations remain, because a full disk does not justify a wrong result.
+//! Keeps a full disk from being blamed on the servers. The harness ends a run when it notices that the disk for results
+//! is full, but a *test command* (a user's program that tests the servers) may fail from it earlier. Such a failure
+//! becomes Unknown instead of Invalid. Other violations remain, because a full disk does not excuse a wrong result.
 
 use checker::notes::{Limits, RunNote as _};
 use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
@@ -9,12 +9,12 @@ use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
 const MARGIN_NANOS: u64 = 2_000_000_000;
 
 pub(super) fn downgrade_full_disk_failures(history: &History, findings: &mut [Finding]) {
-    // A full disk is recorded among the history's fault events, as a *gap*: a reason why the verdict must be Unknown.
+    // The history's fault events include `Limits` records, which list the reasons for an Unknown verdict.
     let disk_full = history.nemesis().iter().find_map(|event| {
-        let mut gaps = Limits::from_event(event)?.undecided.into_iter();
-        Some((event.time, gaps.find(|gap| gap.reason == Reason::ResultsDiskFull)?))
+        let mut reasons = Limits::from_event(event)?.undecided.into_iter();
+        Some((event.time, reasons.find(|it| it.reason == Reason::ResultsDiskFull)?))
     });
-    let Some((noticed_at, gap)) = disk_full else { return };
+    let Some((noticed_at, disk_full_reason)) = disk_full else { return };
     let is_due_to_disk = |anomaly: &mut Anomaly| {
         let mut end_times = anomaly.witness.iter().map(|it| it.ended.unwrap_or(noticed_at));
         anomaly.kind == AnomalyKind::FailedTestCommand
@@ -22,7 +22,7 @@ pub(super) fn downgrade_full_disk_failures(history: &History, findings: &mut [Fi
     };
     for finding in findings {
         if finding.anomalies.extract_if(.., is_due_to_disk).count() > 0 {
-            finding.undecided.push(gap.clone());
+            finding.undecided.push(disk_full_reason.clone());
         }
     }
 }

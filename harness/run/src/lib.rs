@@ -4,10 +4,10 @@
 //! cluster up -> warm-up -> faults -> recovery -> clients stop -> quiesce -> final reads -> probes
 //! ```
 //!
-//! *Quiesce* waits for the nodes to finish their work, and *probes* test whether they still serve requests. The
-//! [`conductor`] calls the phases in this order. Each reaches the nodes through the [`supervisor`], and adds its
-//! observations to the history as [notes](checker::notes). Only [`checking`] decides a verdict, from the plan and the
-//! history. So a node's crash is just recorded, whereas a failure to write the history ends the run.
+//! *Quiesce* waits for the nodes to finish their work. *Probes* are requests that test whether they still serve. The
+//! [`conductor`] runs the phases in this order. Each phase reaches the nodes through the [`supervisor`], and writes
+//! what it observes to the history, as events called [notes](checker::notes). Only [`checking`] decides a verdict, from
+//! the plan and the history. So a node's crash is just recorded, but a failure to write the history ends the run.
 //!
 //! Each module in this list imports only those above it, which `cargo ci tidy` checks:
 //!
@@ -78,7 +78,7 @@ async fn execute(
     let journal = start_journal(plan, directory, &mut cluster)?;
     let captures = PacketCaptures::start(&mut cluster, directory)?;
     cluster.start_nodes().await?;
-    let agents = cluster.agents();
+    let agents = cluster.agents(); // The processes that run nodes on remote hosts.
     let result = tokio::select! {
         // Check for a lost host first, so that its node is not reported as unresponsive.
         biased;
@@ -115,11 +115,11 @@ async fn run_phases(
     journal: &Journal,
     session: Option<&LiveSession>,
 ) -> Result<()> {
-    // Some workloads are programs inside the nodes' containers. Finding them may yield an amended plan.
+    // Some workloads are programs in the nodes' containers. If there are any, use a copy of the plan that lists them.
     let containers = ContainerWorkloads::find(plan, directory, &mut cluster)?;
     let plan = containers.plan.as_ref().unwrap_or(plan);
     let clients = await_available(plan, &mut cluster).await?;
-    let scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
+    let metric_scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
     for hooks in clients.workloads.iter().filter_map(|workload| workload.hooks()) {
         hooks.keep_output_in(&directory.outputs());
     }
@@ -140,7 +140,7 @@ async fn run_phases(
     let mut conductor = Conductor::new(run, cluster, journal);
     conductor.execute_phases(&containers).await?;
     drop(leader_watch);
-    conductor.stop(scrapers).await?;
+    conductor.stop(metric_scrapers).await?;
     let nodes = directory.path().join("nodes");
     let megabytes = disk::measure(&nodes).map_or(0, |found| found.bytes >> 20);
     if megabytes >= LARGE_MEGABYTES {

@@ -48,8 +48,8 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
     if embedded.is_none() && Path::new(name).join("plan.yaml").is_file() {
         return Err(wrong_kind("run directory, not a suite", "replay"));
     }
-    let read = embedded.map_or_else(|| decoding::read_text(Path::new(name)), Ok);
-    let text = read.with_context(|| {
+    let read_result = embedded.map_or_else(|| decoding::read_text(Path::new(name)), Ok);
+    let text = read_result.with_context(|| {
         let known = plan::suite::STORE_SUITES.iter().map(|suite| suite.name).join(", ");
         format!("failed to read the suite {name} (a file, or one of the embedded suites: {known})")
     });

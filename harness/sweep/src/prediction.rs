@@ -35,13 +35,13 @@ impl Prediction {
     }
 }
 
-/// Parses `cell`, whose suite runs the checkers `available`. `names` maps the abbreviations of properties to checkers.
+/// Parses `cell`. `short_names` maps property abbreviations to checkers. `available` lists the checkers that run.
 pub(crate) fn parse(
     cell: &str,
-    names: &BTreeMap<String, String>,
+    short_names: &BTreeMap<String, String>,
     available: &[String],
 ) -> Result<Vec<Prediction>, String> {
-    reject_mistyped_marks(cell, names)?;
+    reject_mistyped_marks(cell, short_names)?;
     let mut predictions = Vec::new();
     let mut words = cell.split_whitespace().peekable();
     while let Some(word) = words.next() {
@@ -49,7 +49,7 @@ pub(crate) fn parse(
             .strip_suffix(MARKS)
             .ok_or_else(|| format!("`{word}` comes before any property"))?;
         let reason = words.peeking_take_while(|word| !word.ends_with(MARKS)).join(" ");
-        let checkers = checkers_of_property(property, names, available)?;
+        let checkers = checkers_of_property(property, short_names, available)?;
         let expected = if word.ends_with('✓') {
             Expected::Holds
         } else if property.is_empty() {
@@ -66,12 +66,12 @@ pub(crate) fn parse(
 }
 
 /// Rejects a mistyped prediction such as `NLW✔`, which would otherwise be read as part of the preceding reason.
-fn reject_mistyped_marks(cell: &str, names: &BTreeMap<String, String>) -> Result<(), String> {
+fn reject_mistyped_marks(cell: &str, short_names: &BTreeMap<String, String>) -> Result<(), String> {
     let words = std::iter::once("").chain(cell.split_whitespace()).tuple_windows();
     for (previous, word) in words.filter(|(_, word): &(_, &str)| !word.ends_with(MARKS)) {
-        // A violation needs a reason, which may begin with any plain word.
+        // The word after `✗` begins the reason, so it may look like a property: `LIN✗ LINK is cut`.
         let begins_reason = previous.ends_with('✗') && word.chars().all(char::is_alphanumeric);
-        let names_property = names.keys().any(|name| word.starts_with(name.as_str()));
+        let names_property = short_names.keys().any(|name| word.starts_with(name.as_str()));
         if word.contains(MARKS) || word.contains(SIMILAR_MARKS) || names_property && !begins_reason
         {
             return Err(format!(
@@ -84,14 +84,14 @@ fn reject_mistyped_marks(cell: &str, names: &BTreeMap<String, String>) -> Result
 
 fn checkers_of_property(
     property: &str,
-    names: &BTreeMap<String, String>,
+    short_names: &BTreeMap<String, String>,
     available: &[String],
 ) -> Result<Vec<String>, String> {
     if property.is_empty() {
         return Ok(available.to_vec());
     }
-    let checker = names.get(property).ok_or_else(|| {
-        format!("there is no property `{property}`; available: {}", names.keys().join(", "))
+    let checker = short_names.get(property).ok_or_else(|| {
+        format!("there is no property `{property}`; available: {}", short_names.keys().join(", "))
     })?;
     if available.contains(checker) {
         return Ok(vec![checker.clone()]);

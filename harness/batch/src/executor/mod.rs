@@ -49,7 +49,7 @@ pub struct Executor {
     pub grace_period: Duration,
     /// Further command-line options of each run.
     pub run_options: Vec<String>,
-    /// Whether to measure each run's servers. A run that lacked CPU is retried only if they did not cause the overload.
+    /// Whether to measure the servers' CPU use. A CPU-starved run is then not retried if its own servers caused that.
     pub measures_load: bool,
     /// Waivers to add to each plan. Each names a reason for the verdict Unknown that the user has chosen to tolerate.
     waivers: Vec<checker::Waiver>,
@@ -57,7 +57,7 @@ pub struct Executor {
     /// Why and when the executor was stopped.
     stopped: Arc<OnceLock<(Cancelled, Instant)>>,
     peak_jobs: Arc<AtomicUsize>,
-    scope: Arc<Mutex<Scope>>,
+    scope: Arc<Mutex<Scope>>, // What the runs so far have and have not checked.
 }
 
 impl Executor {
@@ -115,7 +115,7 @@ impl Executor {
         work: impl Fn(&T) -> Result<R> + Sync,
         on_result: impl FnMut(T, R) -> Result<()>,
     ) -> Result<()> {
-        let (started, total) = (Instant::now(), tasks.size_hint().0);
+        let (started, (total, _)) = (Instant::now(), tasks.size_hint());
         let result = self.for_each_with_status(tasks, work, on_result, |ended, running| {
             let seconds = started.elapsed().as_secs();
             status_line::update(LOG_INTERVAL, || {
@@ -142,7 +142,7 @@ impl Executor {
     ) -> Result<()> {
         let (mut capacity, work) = (Capacity::new(self.jobs, self.min_idle_cpu), &work);
         let (mut errors, mut ended) = (Vec::<anyhow::Error>::new(), 0);
-        let mut may_start = tasks.size_hint().1 != Some(0);
+        let mut may_start = !matches!(tasks.size_hint(), (_, Some(0)));
         std::thread::scope(|scope| {
             let mut running: Vec<ScopedJoinHandle<'_, _>> = Vec::new();
             while may_start || !running.is_empty() {

@@ -15,7 +15,7 @@ use workloads::bench::BenchProtocol;
 
 use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
 
-/// An ordinary test suite can also run as a benchmark. These keys of it apply, and `FAULT_KEYS` too with `--faults`.
+/// When an ordinary test suite runs as a benchmark, only these keys are used. `--faults` adds `FAULT_KEYS` to them.
 const USED_KEYS: [&str; 9] =
     ["suite", "about", "variables", "found-by", "bug", "cluster", "timeouts", "faults", "waive"];
 const FAULT_KEYS: [&str; 3] = ["phases", "swarm", "must-elect-within"];
@@ -43,7 +43,7 @@ pub(super) struct Document {
     #[serde(skip)]
     must_elect_within: Option<Duration>,
     #[serde(skip)]
-    omits_faults: bool,
+    omits_faults: bool, // Whether the file lists faults that this benchmark does not inject.
     #[serde(skip)]
     unused_keys: Vec<String>,
 }
@@ -93,6 +93,7 @@ impl Document {
         // Prefer a keyspace without siblings (concurrent versions), because with them each write needs a read first.
         let default_keyspace =
             self.cluster.keyspaces.iter().min_by_key(|(_, keyspace)| has_siblings(keyspace));
+        let default_name = default_keyspace.map_or("bench", |(name, _)| name);
         let file = self.bench.clone();
         let mix = options.mix.or(file.mix).unwrap_or_default();
         let spike = options.spike.or(file.spike);
@@ -108,8 +109,7 @@ impl Document {
             |old: &Threshold| options.thresholds.iter().any(|new| new.replaces(old));
         let file_thresholds = file.thresholds.iter().filter(|old| !is_overridden(old));
         let mut benchmark = Benchmark {
-            keyspace: keyspace
-                .unwrap_or(default_keyspace.map_or("bench", |entry| entry.0).to_owned()),
+            keyspace: keyspace.unwrap_or(default_name.to_owned()),
             distribution: distribution.unwrap_or(mix.usual_distribution()),
             records: options.records.or(file.records).unwrap_or(10_000),
             value_bytes: options.value_bytes.or(file.value_bytes).unwrap_or_default(),
@@ -132,7 +132,7 @@ impl Document {
         benchmark.validate(options.is_external)?;
         self.add_faults(&mut benchmark)?;
         benchmark.validate_periods(options)?;
-        // By default, latency must recover from a load spike within half of the time that is measured after it.
+        // After a load spike, latency must return to normal. By default, it gets half of the remaining time for that.
         if let Some(spike) = spike {
             let recovery =
                 Threshold::recovery(benchmark.duration.saturating_sub(spike.span().end) / 2);

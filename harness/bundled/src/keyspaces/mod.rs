@@ -89,12 +89,12 @@ pub(crate) fn read_config(node: &NodeContext) -> Result<store::Config> {
 }
 
 /// Builds the ring from each node's weight, site (data centre and rack) and the seed of its tokens (ring positions).
-fn ring(Configuration { weights, sites, token_seeds: seeds, .. }: &Configuration) -> Ring {
+fn ring(Configuration { weights, sites, token_seeds, .. }: &Configuration) -> Ring {
     let id = |node: &str| NodeId::new(node).expect("nodes are named n1, n2, …");
     let sites = sites.iter().map(|(node, site)| {
         (id(node), Site { datacentre: site.datacentre.clone(), rack: site.rack.clone() })
     });
-    let seeds = seeds.iter().map(|(node, seed)| (id(node), seed.clone())).collect();
+    let seeds = token_seeds.iter().map(|(node, seed)| (id(node), seed.clone())).collect();
     let weights = weights.iter().map(|(node, weight)| (id(node), *weight));
     Ring::with_seeds(weights, sites.collect(), &seeds)
 }
@@ -110,7 +110,8 @@ pub fn replica_sets(configuration: &Configuration, node: &str) -> BTreeSet<Strin
     sets.collect()
 }
 
-/// Whether `node` runs with `configuration`. A node reports one Merkle root per replica set, so their names show this.
+/// Whether `node` has adopted `configuration`. The node reports one Merkle root for each of its replica sets, so this
+/// compares the reported sets with those that `configuration` implies.
 pub(crate) async fn has_adopted(
     configuration: &Configuration,
     node: &str,

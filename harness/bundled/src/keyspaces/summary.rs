@@ -42,7 +42,7 @@ fn describe_keyspace(keyspace: &store::Keyspace, replicas: &[usize]) -> String {
 /// Returns a warning that reads may be stale if read and write quorums need not overlap, and otherwise "".
 fn overlap_warning(r: Level, w: Level, replicas: &[usize]) -> &'static str {
     let is_single_centre = replicas.len() < 2;
-    // Local levels such as `LOCAL_QUORUM` overlap only if the read and the write use the same data centre.
+    // With local levels such as `LOCAL_QUORUM`, quorums overlap only if the read and the write use one data centre.
     match overlap((r, replicas), (w, replicas)) {
         true if is_single_centre || !(r.is_local() && w.is_local()) => "",
         true => ", and a read may miss what was written in another data centre",

@@ -36,14 +36,14 @@ pub struct Node {
     /// The local directory for the node's log and files, inside the run directory.
     pub directory: PathBuf,
     pub(super) runner: NodeRunner,
-    /// Queries the server, and holds the node's name and addresses.
+    /// A client for status queries to the server. It also holds the node's name and addresses.
     pub probe: NodeProbe,
     /// The server's command, environment and files.
     pub launch: Launch,
     /// The name and digest of the node's container image.
     pub(super) image: Option<String>,
-    upgraded_program: Option<String>,
-    version_task: JoinSet<()>,
+    upgraded_program: Option<String>, // The binary that an upgrade has put in place of the original one.
+    version_task: JoinSet<()>,        // Queries the server's version in the background.
     /// The length of the log when the current process was started.
     log_start: u64,
     /// Whether the disk was erased, and the node has not been ready since.
@@ -52,7 +52,7 @@ pub struct Node {
     pub(super) syncs_new_disks: bool,
     /// Set while the node shuts down for a graceful restart. `is_started` is false during that time.
     pub(super) pending_restart: Option<PendingRestart>,
-    /// The results of graceful shutdowns, by the number of the fault that requested them and will collect them.
+    /// The results of graceful shutdowns, keyed by the number of the fault that requested each.
     pub(super) shutdowns: BTreeMap<u64, Shutdown>,
     /// Unclean shutdowns that the run has yet to record as reasons for the verdict `Unknown`.
     unclean_shutdowns: Vec<checker::Undecided>,
@@ -60,7 +60,7 @@ pub struct Node {
     pub(super) has_corrupted_disk: bool,
     /// Whether a fault corrupted a file while the node kept running. The disk is then replaced only if the node exits.
     pub runs_on_corrupt_data: bool,
-    /// Whether its data was replaced with an old copy, and it has not yet caught up with the other nodes.
+    /// Whether the node may reject its data and exit without that being a crash, as after a rollback to an old copy.
     pub(super) may_refuse_data: bool,
     /// The exit status of the last process, if it rejected rolled-back or corrupted data.
     pub(super) exit_on_bad_data: Option<ExitEvidence>,
@@ -73,7 +73,7 @@ pub struct Node {
     pub(super) faults_allowing_exit: BTreeSet<u64>,
     /// The exit status of the last process, if `faults_allowing_exit` allowed the exit.
     pub(super) allowed_exit: Option<ExitEvidence>,
-    pub supervision: Supervision,
+    pub supervision: Supervision, // The node's starts and exits, and the state of its restart policy.
 }
 
 /// The fault that explains an exit, which therefore is not a crash.
@@ -122,8 +122,7 @@ impl Node {
 
     /// Starts the process, without waiting for it to answer.
     pub(super) async fn start(&mut self) -> Result<()> {
-        // Take a new baseline: a killed process may not have saved its count of crash points, and a new one starts at
-        // 0.
+        // Read the counts anew: a killed process may not have saved its crash point count, and a new one starts at 0.
         self.fault_counts_at_start = self.disk_fault_counts().unwrap_or_default();
         self.log_start = self.log_length();
         // Pass on the environment variables that the target's `setup` command has exported.

@@ -28,7 +28,7 @@ pub struct FaultInfo {
     pub nodes_help: &'static str,
     /// The capabilities that the target must have.
     pub requires: &'static [Capability],
-    /// The tags that every fault of this kind has.
+    /// Properties that other code can test for, such as `InterceptsDisk`. Every fault of this kind has them.
     pub tags: &'static [FaultTag],
     /// The variants of this fault that `schism explore` uses in the random suites that it generates.
     pub explore_presets: &'static [ExplorePreset],
@@ -53,11 +53,11 @@ impl FaultInfo {
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct OptionsInfo {
-    /// Whether `nodes: leader` affects only the leader. If not, the fault is planned for random nodes, and the leader
-    /// then takes the place of the most affected one. A partition, for example, may cut off other nodes with it.
+    /// Whether `nodes: leader` affects only the leader. If it affects other nodes too, as a partition may, the fault is
+    /// planned for random nodes. At run time, the leader then replaces the most affected one.
     pub leader_is_sole_target: bool,
-    /// Whether the fault picks random nodes, so that the run may replace one that has not joined the cluster yet.
-    /// `None` means that it does so unless its options select nodes.
+    /// Whether the fault picks random nodes. If a picked node has not joined the cluster yet, the run may pick another.
+    /// With `None`, the nodes count as random unless the options select them.
     pub targets_random_nodes: Option<bool>,
     /// Whether the fault affects the links between clients and nodes instead of those between nodes.
     pub affects_client_links: bool,

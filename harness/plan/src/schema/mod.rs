@@ -14,11 +14,11 @@ use crate::suite::Suite;
 
 /// Returns the schema, in draft 7 of JSON Schema.
 pub fn schema() -> Value {
-    let link = Regex::new(r"\[(`[^`]+`)\](\([^)]*\))?").expect("the pattern is valid");
+    let rustdoc_link = Regex::new(r"\[(`[^`]+`)\](\([^)]*\))?").expect("the pattern is valid");
     let settings =
         SchemaSettings::draft07().with_transform(RecursiveTransform(move |schema: &mut Schema| {
             accept_scalars_as_text(schema);
-            remove_rust_terms(schema, &link);
+            remove_rust_terms(schema, &rustdoc_link);
         }));
     settings.into_generator().into_root_schema_for::<Suite>().to_value()
 }
@@ -37,8 +37,7 @@ fn accept_scalars_as_text(schema: &mut Schema) {
     }
 }
 
-/// Removes Rust details: formats such as `uint32`, null defaults, and the links, line breaks and `None` of doc
-/// comments.
+/// Removes Rust details: formats such as `uint32`, null defaults, and rustdoc's links, line breaks and `None`.
 fn remove_rust_terms(schema: &mut Schema, link: &Regex) {
     schema.remove("format");
     if schema.get("default") == Some(&Value::Null) {

@@ -54,7 +54,7 @@ pub enum ArrivalProcess {
 }
 
 impl Load {
-    /// Returns how operations are scheduled: the key `arrivals`, or else an open loop if there is a rate.
+    /// Returns how this workload schedules operations. Without the key `arrivals`, a rate implies an open loop.
     pub fn arrival_process(&self) -> ArrivalProcess {
         self.arrivals.unwrap_or(match &self.rate {
             Some(rate) if rate.highest() <= OPEN_LOOP_RATE_MAX => ArrivalProcess::Constant,
@@ -104,14 +104,14 @@ impl Rate {
         for end in self.ramp_times().filter(|end| *end > start) {
             let (rate, end_rate) = (self.rate_at(now), self.rate_at(end));
             let seconds = end.saturating_sub(now).as_secs_f64();
-            let in_segment = f64::midpoint(rate, end_rate) * seconds;
-            if in_segment >= remaining {
+            let segment_operations = f64::midpoint(rate, end_rate) * seconds;
+            if segment_operations >= remaining {
                 // Solves `rate * x + slope / 2 * x * x = remaining` for the seconds `x`, without dividing by `slope`.
                 let slope = (end_rate - rate) / seconds;
                 let root = (rate * rate + 2.0 * slope * remaining).max(0.0).sqrt();
                 return now + Duration::from_secs_f64(2.0 * remaining / (rate + root));
             }
-            (now, remaining) = (end, remaining - in_segment);
+            (now, remaining) = (end, remaining - segment_operations);
         }
         now + Duration::from_secs_f64(remaining / self.rate_at(now))
     }

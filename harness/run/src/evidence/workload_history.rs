@@ -1,7 +1,7 @@
 //! A view of one workload's operations by kind (read, update, and so on), before the first fault and after the last. It
 //! tells whether there was data to lose, and whether the cluster was available again afterwards.
 //! A *probe* is a request that the harness itself sends at the end of a run, to test availability. A *test command* is
-//! a program of an Antithesis test template. A *named* kind is a custom function whose effect is unknown.
+//! a user's test program that counts as one operation. A *named* kind is a custom operation with an unknown effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -55,7 +55,8 @@ impl<'h> WorkloadHistory<'h> {
         let attempts = history.operations().iter().filter_map(attempt).collect();
         let probes = history.notes_of::<Probe>().filter(|it| it.keyspace == keyspace).collect();
         let injected = history.faults().into_iter().filter_map(|fault| {
-            Some(fault.asked.unwrap_or(fault.begin?)..fault.end.unwrap_or(u64::MAX))
+            let injection_began = fault.asked.unwrap_or(fault.begin?);
+            Some(injection_began..fault.end.unwrap_or(u64::MAX))
         });
         let fault_period =
             injected.reduce(|all, next| all.start.min(next.start)..all.end.max(next.end));
@@ -121,8 +122,8 @@ impl<'h> WorkloadHistory<'h> {
         self.probes.iter().any(|probe| probe.operation == kind.to_string())
     }
 
-    /// Returns the kinds that must have succeeded after the last fault. A generator may never repeat some named
-    /// function. So if any kind has succeeded, the named ones that have not are omitted; probes test those.
+    /// Returns the kinds that must have succeeded after the last fault. A workload may never send a named kind again.
+    /// So once any kind has succeeded, named kinds without a success are left out, and probes test them instead.
     pub(crate) fn required_after_faults(&self) -> Vec<OperationKind> {
         let mut kinds = kinds_to_probe(&self.kinds());
         if kinds.iter().any(|kind| self.succeeded_after_faults(kind)) {
@@ -144,8 +145,8 @@ impl<'h> WorkloadHistory<'h> {
         latest.into_keys().collect()
     }
 
-    /// Whether the client has shown that it can perform `kind`. A client that cannot parse values still reads nil, so
-    /// reads count only if one returned a value, or if all reads before the first fault succeeded.
+    /// Whether the client has shown that it can perform `kind`. Even a broken client can read nil, so a read must have
+    /// returned a value. Reads of nil count only if no read failed before the first fault.
     pub(crate) fn has_ever_succeeded(&self, kind: &OperationKind) -> bool {
         let mut successes = self.successes().filter(|attempt| attempt.kind == *kind);
         if *kind != OperationKind::Read {

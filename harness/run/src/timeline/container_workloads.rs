@@ -1,7 +1,8 @@
-//! Finds and awaits workloads that run inside the target's containers, in the style of the Antithesis test platform. A
-//! *test template* is a directory of programs (*test commands*). Of these, *drivers* generate load, `anytime_` commands
-//! check invariants during faults, and *final checks* run afterwards. In a *self-driven* container, the container's own
-//! command is the test. Anything skipped is recorded as a *gap*, which makes the verdict Unknown.
+//! Finds and awaits workloads that run inside the target's containers, in the style of the Antithesis test platform.
+//!
+//! A *test template* is a directory of programs, the *test commands*. *Drivers* generate load, `anytime_` commands
+//! check invariants during faults, and *final checks* run afterwards. A *self-driven* container needs none of them: its
+//! own command is the test. A *gap* is a check that could not be made, which makes the verdict Unknown.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -32,7 +33,7 @@ use crate::timeline::template_choice::{ContainerPrograms, TemplateChoice};
 pub struct ContainerWorkloads {
     /// A copy of the plan that points to the containers' test commands, if the suite named no `directory` for them.
     pub(crate) plan: Option<Plan>,
-    pub(crate) not_checked: Vec<String>,
+    pub(crate) not_checked: Vec<String>, // Omissions for the report. Unlike gaps, they leave the verdict alone.
     self_driven: Vec<String>,
     /// Whether any test command runs during the faults: a driver or an `anytime_` command.
     has_commands_under_faults: bool,
@@ -51,8 +52,8 @@ impl ContainerWorkloads {
     ) -> Result<ContainerWorkloads> {
         let mut found =
             ContainerWorkloads { gaps: lost_assertions(cluster), ..ContainerWorkloads::default() };
-        let is_on_machine = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
-        if plan.suite.workloads.iter().any(|it| is_on_machine(it.workload.without_command())) {
+        let runs_locally = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
+        if plan.suite.workloads.iter().any(|it| runs_locally(it.workload.without_command())) {
             let loss = library::find_loss_on_machine();
             found.gaps.extend(loss.map(|reason| lost_assertions_gap("test commands", &reason)));
         }
@@ -71,7 +72,7 @@ impl ContainerWorkloads {
         }
         let with_commands = candidates.iter().filter(|it| it.commands().next().is_some());
         for ContainerPrograms { name, .. } in with_commands {
-            // The remedy below needs a container. If a node only takes its binary from an image, there is no gap.
+            // A node that only takes its binary from an image has no container for commands, so that is no gap.
             if cluster.node(name)?.launch.container.is_none() {
                 found.not_checked.push(format!("the test commands in the image of {name}"));
                 continue;
@@ -105,6 +106,7 @@ impl ContainerWorkloads {
         let has_load = commands.keys().any(|name| is_driver(name));
         for workload in candidates.iter().filter(|candidate| candidate.is_workload) {
             if !self.has_commands_under_faults {
+                // Add a placeholder driver. It runs no program, and waits until the container gets a reply.
                 let command = Command { container: workload.name.clone(), program: None };
                 commands
                     .insert(format!("parallel_driver_await_reply_to_{}", workload.name), command);

@@ -1,8 +1,9 @@
-//! Keeps the clients running after the last fault until the cluster has been available for all of `phases.recovery`. It
-//! is available once each workload has had a success since the last fault, in the whole cluster and on each *peer*: one
-//! of several nodes that served concurrently before the faults. A peer to which no client is pinned, and a single kind
-//! of operation, may be rarely used, so they are awaited only while clients keep trying them. Test requests that the
-//! harness sends at the end of the run cover whatever was not awaited.
+//! Keeps the clients running after the last fault until the cluster has been available for all of `phases.recovery`.
+//!
+//! The cluster is available once each workload has had a success since the last fault. If several nodes (*peers*)
+//! served side by side before the faults, each needs a success. Clients may seldom use a given operation kind, or a
+//! node with no dedicated client. We wait for a success there only while clients still send such requests. Otherwise,
+//! the harness tests it with requests of its own at the end of the run.
 
 use std::time::Duration;
 
@@ -40,8 +41,8 @@ pub(crate) struct ExpectedTraffic<'a> {
 }
 
 impl TimelineRunner<'_, '_> {
-    /// Waits while the cluster is unavailable and clients still await replies from before the last fault ended. A power
-    /// loss may have dropped those replies, so only the clients' timeout frees them. That is not the cluster's delay.
+    /// A power loss may drop replies, which blocks clients until their timeout. This waits for such clients, or until
+    /// the cluster is available, so that their delay does not count against the cluster's time to recover.
     pub(super) async fn await_blocked_clients(&mut self) -> Result<()> {
         let run = self.run;
         // Every fault that simulates a power loss has the tag `InterceptsDisk`.
@@ -108,11 +109,14 @@ impl TimelineRunner<'_, '_> {
         Ok(true)
     }
 
-    /// Records that the clients stop before `operation` has succeeded again. A timeout is recorded as a *gap*, which
-    /// makes the verdict Unknown, unless the clients may use only some nodes, and so may just have missed a new leader.
+    /// Records that the clients stop before `operation` has succeeded again. A timeout makes the verdict Unknown. But
+    /// clients that may use only some nodes may just have missed a new leader, so then the report only mentions it.
     fn record_missing_traffic(&self, operation: &str, has_timed_out: bool) -> Result<()> {
         let suite = &self.run.plan.suite;
-        let is_restricted = |load| !self.supervisor.members_by_placement(load).1.is_empty();
+        let is_restricted = |workload| {
+            let (_, excluded_nodes) = self.supervisor.members_by_placement(workload);
+            !excluded_nodes.is_empty()
+        };
         let may_miss_leader =
             suite.cluster.supports(Capability::Leader) && suite.workloads.iter().any(is_restricted);
         let text = format!("the clients stopped before any {operation} succeeded again");

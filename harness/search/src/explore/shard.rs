@@ -4,9 +4,10 @@
 //! shards of round 1 -merge-> base -read-> shards of round 2 -merge-> …
 //! ```
 //!
-//! A *round* executes all shards once, and its *base* is the merged state of the previous round. Each shard copies the
-//! base's bugs, used run numbers and corpus (inputs worth mutating), and counts its own runs from zero. Each saved run
-//! of the base is copied to exactly one shard, so only that shard shrinks it, and a merge needs only the last round.
+//! A *round* executes all shards once. They all start from the *base*, the merged state of the previous round. Each
+//! shard copies the base's bugs, used run numbers and corpus (inputs worth mutating), and counts its own runs from
+//! zero. Each run directory of the base goes to exactly one shard, so no two shards shrink the same failing run.
+//! Together the shards then hold all of the base, so a merge needs only the last round.
 
 use std::path::Path;
 use std::{fs, io};
@@ -27,7 +28,8 @@ impl ExplorationState {
             bail!("{} is only shard {own}: resume what `schism merge` writes", base_dir.display());
         }
         self.forget_errors();
-        // `calls` has the IDs of the invocations behind a state. A hash stands in for none, so that all shards agree.
+        // `calls` holds an ID for each `explore` invocation behind a state, and identifies the base. If it is empty,
+        // use the hash of the state file, which is the same for all shards.
         if self.calls.is_empty() {
             self.calls.insert(hash(&fs::read(base_dir.join(ExplorationState::FILE))?));
         }
@@ -47,11 +49,11 @@ impl ExplorationState {
     }
 
     /// Gives this invocation of `explore` a random ID. Returns the record that tells a merge its shard and round.
-    pub fn begin_invocation(&mut self, numbers: Option<Seeds>) -> ExplorationShard {
+    pub fn begin_invocation(&mut self, run_numbers: Option<Seeds>) -> ExplorationShard {
         let id = format!("{:016x}", rand::random::<u64>());
         self.calls.insert(id.clone());
-        let base = self.base.iter().flat_map(|base| &base.calls).join(" ");
-        let round = format!("{} {} {numbers:?} {base}", self.space_id(), self.results.seed);
+        let base_ids = self.base.iter().flat_map(|base| &base.calls).join(" ");
+        let round = format!("{} {} {run_numbers:?} {base_ids}", self.space_id(), self.results.seed);
         ExplorationShard {
             id,
             name: self.results.name.clone(),

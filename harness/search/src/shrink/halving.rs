@@ -32,7 +32,7 @@ impl Shrinker<'_> {
         (plan.faults.len() < self.plan.faults.len()).then_some(plan)
     }
 
-    /// Returns the plan that `halve_faults` found, if it has at most half as many faults as a rival plan's `faults`.
+    /// Returns the result of `halve_faults`, if it has at most half as many faults as another candidate's `faults`.
     pub(super) fn halved_if_better(&self, faults: &[PlannedFault]) -> Option<&Plan> {
         self.halved_plan.as_ref().filter(|plan| plan.faults.len() * 2 <= faults.len())
     }

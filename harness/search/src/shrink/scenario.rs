@@ -17,8 +17,7 @@ use super::{Shrinker, is_valid};
 
 /// The longest warm-up and recovery of an excerpt.
 const EXCERPT_PHASE_MAX: Duration = Duration::from_secs(1);
-/// The duration of a short excerpt. It gives a race several chances to recur, yet costs little more than a cluster's
-/// start.
+/// The length of a short excerpt. A race gets several chances to recur, in little more time than a cluster's start.
 const SHORT_EXCERPT: Duration = Duration::from_secs(13);
 /// The maximum number of batches, of `runs_per_candidate` runs each, in which one excerpt is replayed.
 const BATCHES_MAX: usize = 4;
@@ -36,7 +35,7 @@ impl Shrinker<'_> {
         injected: &[FaultWindow],
         anomalies: &[Anomaly],
     ) -> Option<Plan> {
-        // `found_at` is the earliest time at which all operations of a counterexample (`witness`) had ended.
+        // An anomaly is evident once all operations of its counterexample (`witness`) have ended. Take the earliest.
         let end = |operation: &Operation| operation.ended.unwrap_or(operation.began);
         let found_at =
             anomalies.iter().filter_map(|anomaly| anomaly.witness.iter().map(end).max()).min();
@@ -66,11 +65,12 @@ impl Shrinker<'_> {
         Some(plan)
     }
 
-    /// Replays an excerpt in batches, and saves it if about half of its runs fail. It is rejected early only if fewer
-    /// than a third fail, because a wrong rejection moves on to a longer excerpt.
+    /// Replays an excerpt in batches, and saves it if about half of its runs fail. It gives up early only if fewer than
+    /// a third fail, because rejecting a good excerpt by bad luck would leave us with a longer one.
     fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
-            let is_last = self.measure(plan, 1).is_none() || batch == BATCHES_MAX;
+            // `measure` runs one batch. It returns `None` if time is up or the harness has failed.
+            let is_last = self.measure(plan, /* needed */ 1).is_none() || batch == BATCHES_MAX;
             let ReproRate { reproduced, runs } = self.repro_rate(plan);
             if reproduced * 3 < runs.max(1) {
                 break;
@@ -82,7 +82,7 @@ impl Shrinker<'_> {
         false
     }
 
-    /// Whether most runs fail in two batches. With one batch, some candidate that rarely fails would pass by luck.
+    /// Whether most runs fail in each of two batches. With one batch, a plan that rarely fails could be kept by luck.
     fn reproduces_twice(&mut self, plan: &Plan) -> bool {
         let majority = self.options.runs_per_candidate / 2 + 1;
         is_valid(plan)
@@ -101,11 +101,12 @@ fn excerpts(plan: &Plan, injected: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     });
     let Some((window, fault, act)) = last else { return Vec::new() };
     let round = failing_round(window, injected, found_at);
-    // Allow half as long again for a round, because a replay may be slower than the original run.
+    // Allow 1.5 times the recorded length of a round, because a replay may be slower than the original run.
     let one_round = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
     let short = SHORT_EXCERPT.max(one_round);
     let mut excerpts = Vec::new();
     let first = if one_round * 3 < short { one_round } else { short };
+    // Each variant is a duration and the only round to repeat. With `None`, the rounds vary as in the original.
     let variants = [(first, round.number), (short, round.number), (short, None), (short * 2, None)];
     for (lasting, number) in variants {
         let act = Act::new::<Scenario>(ScenarioAct { round: act.round.or(number), ..act.clone() });

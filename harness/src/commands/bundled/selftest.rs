@@ -42,16 +42,16 @@ pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
 }
 
 fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    store_cli::require_planted_bugs(true)?;
+    store_cli::require_planted_bugs(/* is_needed */ true)?;
     let start = Instant::now();
     let is_requested = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
     let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_requested).collect();
     let search = arguments.search.start(reporter)?;
     // Each row holds the results of one bug, and becomes one test case in the reports.
     let (rows, result) = run_trials(&search, &bugs, print_error);
-    let checked_scope = search.executor.scope();
+    let checked_scope = search.executor.scope(); // What the runs have and have not checked.
     for row in &rows {
-        let case = reporter.new_case("", &row.bug.to_string(), row.verdict());
+        let case = reporter.new_case(/* suite */ "", &row.bug.to_string(), row.verdict());
         reporter.add(Run {
             message: row.summary(),
             directory: Some(search.runs_dir.clone()),
@@ -59,7 +59,7 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
         });
     }
     let table = format_table(&rows);
-    reporter.add_summary_case("", &table, &checked_scope);
+    reporter.add_summary_case(/* suite */ "", &table, &checked_scope);
     print_text(format!("{table}\n{}", checked_scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(rows.iter().map(bundled::selftest::SelftestRow::verdict));
     let location = if verdict == Verdict::Valid || rows.is_empty() {

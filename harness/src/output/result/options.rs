@@ -1,4 +1,4 @@
-//! The options `--results` and `--output` of every command with a verdict, and `with_reporter`, which obeys them.
+//! The options `--results` and `--output`, and the setup of the `Reporter` that saves and prints a command's result.
 
 use std::path::{Path, PathBuf};
 
@@ -47,7 +47,7 @@ impl ResultOptions {
         self.with_reporter_in(command, &default_runs_dir(), work)
     }
 
-    /// Like `with_reporter`, but the caller chooses `runs`, the directory to which result files with secrets are moved.
+    /// Like `with_reporter`. Files with secrets are moved from `--results` to `runs`, which CI does not upload.
     pub(crate) fn with_reporter_in(
         &self,
         command: &str,
@@ -55,7 +55,7 @@ impl ResultOptions {
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
         let report = || {
-            // In a child process of a batch, the parent reports the result.
+            // A batch starts a child process for each run. The parent reports the result, so the child is silent.
             let is_silent = is_child() && *self == ResultOptions::default();
             let mut reporter = Reporter::start(command, self, is_silent)?;
             // Resolve the path now, because `work` may change the working directory.
@@ -65,15 +65,15 @@ impl ResultOptions {
                 return result;
             }
             let results = reporter.recorder.results_dir();
-            let withheld =
+            let secret_removal =
                 results.map_or(Ok(()), |dir| withhold_secrets(dir, &runs, self.include_secrets));
-            reporter.finish(result.and_then(|code| withheld.map(|()| code)))
+            reporter.finish(result.and_then(|code| secret_removal.map(|()| code)))
         };
         report().inspect_err(github::publish_failure)
     }
 }
 
-/// If the command line did not parse, finds `--results` in the raw arguments and saves the error for `schism merge`.
+/// Saves a command-line parse error in the `--results` directory, so that `schism merge` can report it later.
 pub(crate) fn record_wrong_usage(message: &str) {
     let args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
     let mut args =

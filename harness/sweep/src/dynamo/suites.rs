@@ -1,9 +1,9 @@
 //! Generates the suites that `schism sweep dynamo` runs, one for each cell of a grid of clusters (rows) and faults.
 //!
-//! The experiments are *freshness* (stale reads without faults), *availability* under each fault, and *carts* (whether
-//! items added to a shopping cart are lost). A [`Keyspace`] is one *setting* of the read and write quorums, R and W, in
-//! one experiment, and gets its own workload. An experiment's settings share a cluster, unless R and W are variables of
-//! the user's suite. A *preset* is a fault that `--fault` names, as opposed to one written in YAML.
+//! There are three experiments: *freshness* (stale reads without faults), *availability* under each fault, and *carts*
+//! (whether items added to a shopping cart are lost). A *setting* is a pair of read and write quorums, R and W. Each
+//! setting in an experiment is one [`Keyspace`] with its own workload. Settings normally share a cluster, but each
+//! needs its own if R and W are variables of the user's suite. A *preset* is a fault that `--fault` names.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use crate::grid::heading;
 use crate::prediction::Prediction;
 use crate::{Fault, FaultSelection, Grid};
 
-/// The freshness experiment lasts this many times as long as a fault: on the bundled store, and on external targets.
+/// The freshness experiment lasts this many times as long as a fault. Heavier servers get the second factor.
 const FRESHNESS_FACTOR: u32 = 8;
 const EXTERNAL_FRESHNESS_FACTOR: u32 = 5;
 /// Operations per second on one shopping cart, which is one key of the `set` workload.
@@ -68,7 +68,7 @@ impl Experiments<'_> {
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
                 let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
                 if !self.is_lightweight() {
-                    // `cell.warm_up` is not measured. With a fault, the phase's second half is measured as a baseline.
+                    // Measuring starts after `cell.warm_up`. Before a fault, half of the phase serves as a baseline.
                     cell.warm_up =
                         cell.suite.phases.warm_up / if fault == Fault::None { 1 } else { 2 };
                 }
@@ -131,7 +131,7 @@ impl Experiments<'_> {
         };
         let faults = FaultSelection { kinds, lasting: Some(lasting) };
         let mut columns = Vec::new();
-        for (name, column) in faults.columns(&[], &[])? {
+        for (name, column) in faults.columns(/* defaults */ &[], /* targets */ &[])? {
             let build = |kind: &str, mut options: Value, about: &str| -> Result<Column> {
                 options["at"] = json!("0s");
                 options["lasting"] = json!(in_milliseconds(lasting));

@@ -18,6 +18,7 @@ use super::{CellTally, Grid};
 
 /// The YAML of the grid that is used if the user names none.
 pub const DEFAULT_TABLE: &str = include_str!("../../../../ci/suites/matrix.yaml");
+const ALL_KEYSPACES: Option<&str> = None;
 
 /// Runs the cells of `grid` at `indexes`, and calls `print` with a line for each. Returns the results of
 /// the finished cells by index, together with the error that stopped the others, if any.
@@ -48,7 +49,7 @@ impl CellTally<'_> {
     }
 
     fn agreement_with(&self, prediction: &Prediction) -> Verdict {
-        match self.verdict(None, &prediction.checkers) {
+        match self.verdict(ALL_KEYSPACES, &prediction.checkers) {
             Verdict::Unknown => Verdict::Unknown,
             verdict if (verdict == Verdict::Valid) == prediction.holds() => Verdict::Valid,
             _ => Verdict::Invalid,
@@ -56,12 +57,12 @@ impl CellTally<'_> {
     }
 
     fn is_violated(&self, prediction: &Prediction) -> bool {
-        self.verdict(None, &prediction.checkers) == Verdict::Invalid
+        self.verdict(ALL_KEYSPACES, &prediction.checkers) == Verdict::Invalid
     }
 }
 
 impl SearchProgress for CellTally<'_> {
-    /// A property that should hold gets one run per seed. One that should be violated runs until it is, or time is up.
+    /// If a property should hold, each seed runs once. If it should be violated, runs go on until it is, or time is up.
     fn next_run(&self, search: &SeedSearch) -> Option<NextRun> {
         let runs = self.run_count();
         let needs_run = |prediction: &Prediction| {

@@ -1,6 +1,6 @@
-//! Runs a *target* (a system under test) from a YAML `Description`: templates for commands and files, health checks,
-//! and a client. With the key `like`, it inherits from a *base*: a built-in target, of type `ReadyMadeTarget`. A *role*
-//! is a named group of nodes, such as routers or shards, that overrides parts of the description.
+//! Runs a *target* (a system under test) from a YAML `Description` of its commands, files, health checks and client.
+//! The key `like` names a built-in target (`ReadyMadeTarget`), the *base*, from which the description inherits. A
+//! *role* is a named group of nodes, such as routers or shards, that overrides parts of the description.
 
 pub mod clients;
 mod connection;
@@ -70,6 +70,7 @@ impl YamlTarget {
                 "needs `start`, the command that starts a server, or `like`, a built-in target",
             );
         }
+        // `promote` is the command that makes a replica the primary. With it, the harness performs failovers itself.
         if !description.promote.is_empty() {
             let mut own_roles = overrides.roles.iter().filter(|role| role.like.is_none());
             if overrides.membership.is_some() || own_roles.any(|role| role.membership.is_some()) {
@@ -85,6 +86,7 @@ impl YamlTarget {
         operations::validate(&description.operations)?;
         validate_replicas(&description, &client)?;
         for role in &mut description.roles {
+            // A role that gets no faults, such as a support service, defaults to one node with the role's name.
             if role.nodes.is_empty() && role.kind() != NodeKind::Tested {
                 role.nodes.push(role.name.clone());
             }
@@ -123,7 +125,7 @@ impl YamlTarget {
                 let stream = TcpStream::connect(&address).await;
                 stream.map(drop).with_context(|| format!("failed to connect to {address}"))
             }
-            Check::Http(url) => http::get(&url, 0).await.map(drop),
+            Check::Http(url) => http::get(&url, /* bytes_max */ 0).await.map(drop),
             // The caller's timeout must expire first, so that a slow command counts as no answer, not as a failure.
             Check::Command(command) => node.run(&command, node.timeouts.command() * 2).await,
         }

@@ -1,10 +1,10 @@
 //! The deadlines of the *final reads*, which read all data after the faults: when missing data becomes a violation, and
 //! how long nodes may take to answer. Times are in nanoseconds, and instants count from the start of the run.
 //!
-//! Reads are repeated in *rounds*; a *stage* is all rounds of one workload and one kind of read. Deadlines count from
-//! `start`. If a node first answers later, they count from that answer, because the node may hold data that the others
-//! lack. *Stall time*, in which an overloaded machine kept the nodes from running, extends each deadline by at most
-//! `EXTENSIONS_MAX` times its length.
+//! Reads are repeated in *rounds*. A *stage* is all rounds of one workload and one kind of read. Deadlines count from
+//! `start`. A node that is still down then may hold data that the others lack, so they count from its first answer.
+//! *Stall time* is time in which an overloaded machine kept the nodes from running. It is added to each deadline, up to
+//! `EXTENSIONS_MAX` times the original wait.
 
 use std::time::Duration;
 
@@ -18,13 +18,13 @@ const EXTENSIONS_MAX: u64 = cpu_credit::EXTENSION_FACTOR_MAX as u64;
 const NANOS_PER_MS: u64 = 1_000_000;
 
 pub(super) struct Deadlines {
-    /// When the final reads began, or the harness last ended a repair or an isolation (a partition between all nodes).
+    /// When the final reads began. It advances when the harness ends a repair, or reconnects nodes that it isolated.
     pub(super) start: u64,
     stall_time: u64,
     target_state: TargetState,
     /// How long an update may take to reach every replica.
     quiesce: u64,
-    /// How long a message may take to be delivered again.
+    /// How long a queue may take to redeliver an unacknowledged message.
     redelivery: u64,
     /// How long nodes may take to become available again.
     recovery: u64,
@@ -46,27 +46,27 @@ impl Deadlines {
     pub(super) fn new(
         plan: &Plan,
         history: &History,
-        facts: &FinalReadsBegin,
+        cluster_state: &FinalReadsBegin,
         start: u64,
         stalled: Duration,
     ) -> Deadlines {
         let suite = &plan.suite;
         let background = nanos(suite.background_work.unwrap_or_default());
-        let recovery = facts.recovery_ms.saturating_mul(NANOS_PER_MS);
+        let recovery = cluster_state.recovery_ms.saturating_mul(NANOS_PER_MS);
         let quiesce = nanos(suite.phases.quiesce);
         let base = Deadlines {
             start,
             stall_time: nanos(stalled),
-            target_state: facts.target,
+            target_state: cluster_state.target,
             quiesce,
-            redelivery: quiesce + facts.backoff_ms * NANOS_PER_MS,
+            redelivery: quiesce + cluster_state.backoff_ms * NANOS_PER_MS,
             recovery: 0,
             silence_timeout: nanos(suite.final_reads_timeout()),
             background_end: start + background,
         };
         // After an unplanned crash the run is invalid anyway, so nodes get no time to recover.
         let may_recover = suite.expects_recovery() && !history.has_note::<Crash>();
-        match facts.target {
+        match cluster_state.target {
             // One server started on the files of a simulated crash. It has no replicas to wait for, and many such
             // restarts may be checked, so the waits are short.
             TargetState::Restarted => Deadlines {
@@ -103,8 +103,8 @@ impl Deadlines {
         began + limit + self.stall_time.min(limit * EXTENSIONS_MAX)
     }
 
-    /// Returns a deadline that a round planned for `time` cannot reach, even if it begins late. Data that such a round
-    /// does not find is therefore no violation.
+    /// Returns a deadline so far after `time` that a round planned for `time` comes before it, even if it begins late.
+    /// Use it for a round in which missing data must not count as a violation.
     pub(super) fn unreachable_deadline(&self, time: u64) -> u64 {
         time + self.quiesce.max(self.silence_timeout).max(self.recovery)
     }
@@ -117,7 +117,7 @@ impl Deadlines {
     /// Returns the deadlines for a stage of this `kind`. `recovered_at` is the time since which all its nodes answer.
     pub(super) fn for_stage(&self, kind: RoundKind, recovered_at: Option<u64>) -> StageDeadlines {
         let wait = match (kind, self.target_state) {
-            // A queue may still redeliver messages while the target reports that it is idle.
+            // A drain empties a queue, which may still redeliver messages while the target reports that it is idle.
             (RoundKind::Drain, _) => self.redelivery,
             // Even on an idle target, a client's read may still be routed to a fallback replica that lacks data.
             (RoundKind::Ordinary, _) => self.quiesce,

@@ -1,6 +1,8 @@
 //! Decides what one workload sends in the *final reads* at the end of a run, and which checkers wait for the results.
-//! A *round* is one batch of reads sent to each node. *Local* reads return a node's own copy of a key, *ordinary* reads
-//! are those of clients, and a *drain* empties a queue or log. *Obligations* are what a checker requires of each key.
+//! A *round* is one batch of reads sent to each node. *Local* reads return a node's own copy of a key, and *ordinary*
+//! reads are those that clients use. A *comparison* sends the same transactions to each node and compares the replies.
+//! A *drain* empties a queue or log. A checker's `Needs` say which final reads it requires. They include its
+//! *obligations*: the values that it expects for each key.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +26,7 @@ pub(crate) struct CheckedWorkload {
     needs: Vec<Needs>,
     /// Whether the suite asks to compare replicas, so that the run is Unknown without local reads.
     pub(super) demands_local_reads: bool,
-    /// How many nodes hold each key, or 0 if the suite does not tell.
+    /// How many nodes hold each key according to the suite, or 0 if that is unknown.
     pub(super) replicas: usize,
     /// The replication factor that the target's definition declares in `replicas`.
     pub(super) declared_replicas: Option<usize>,
@@ -65,19 +67,20 @@ impl CheckedWorkload {
     /// Returns what a round of this `kind` sends to each node. It is empty if the workload skips such rounds.
     pub(super) fn invocations(&self, cx: &RuleContext<'_>, kind: RoundKind) -> Vec<Invocation> {
         let history = cx.history;
-        let local = self.workload.describe().replica_reads(&history.keys(self.keyspace()));
+        let reads = self.workload.describe().replica_reads(&history.keys(self.keyspace()));
         let transactions = || final_transactions(&*self.workload, history);
         // Transactions and drains wait for convergence, because a lagging replica may legally return stale data.
-        let has_had_time = cx.cluster_state.target != TargetState::Unsettled
+        let has_waited = cx.cluster_state.target != TargetState::Unsettled
             && (cx.has_converged == Some(true) || self.was_compared_in_time(cx));
         match kind {
             RoundKind::Local if cx.rounds.lacks_local_reads(self.keyspace()) => Vec::new(),
-            RoundKind::Local if cx.isolated_reads == Some(IsolatedRead::Read) => as_ordinary(local),
-            RoundKind::Local => local,
+            // On this target, an ordinary read shows a node's own copy while the node is cut off from the others.
+            RoundKind::Local if cx.isolated_reads == Some(IsolatedRead::Read) => as_ordinary(reads),
+            RoundKind::Local => reads,
             RoundKind::Comparison if cx.must_compare_replicas() => transactions(),
-            RoundKind::Ordinary if self.needs_ordinary_reads(cx) => as_ordinary(local),
-            RoundKind::Transactions if has_had_time => transactions(),
-            RoundKind::Drain if has_had_time => first_drain_operations(&*self.workload, history),
+            RoundKind::Ordinary if self.needs_ordinary_reads(cx) => as_ordinary(reads),
+            RoundKind::Transactions if has_waited => transactions(),
+            RoundKind::Drain if has_waited => first_drain_operations(&*self.workload, history),
             _ => Vec::new(),
         }
     }
@@ -97,8 +100,8 @@ impl CheckedWorkload {
                 || self.has_obligations(RoundKind::Ordinary))
     }
 
-    /// Returns the nodes whose ordinary reads in a round of this `kind` are recorded as local reads, which only
-    /// checkers of the final state see. Each node maps to the marker that the history stores as its reads' `version`.
+    /// Returns the nodes whose ordinary reads the history labels as local reads, so that only checkers of the final
+    /// state see them. Each node maps to its label, which the history stores in the read's `version` field.
     pub(super) fn reads_recorded_as_local(
         &self,
         cx: &RuleContext<'_>,

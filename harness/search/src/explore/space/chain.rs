@@ -6,8 +6,9 @@
 //! n2                                ├── cut off ──┤   now every quorum needs n1, which may be stale
 //! ```
 //!
-//! Replication masks a single fault, and repair takes about a second. Randomly timed faults seldom hit that second, or
-//! the node under repair. Faults 1, 3 and 5 of a chain are *outages*, in which some nodes miss writes.
+//! Replication masks a single fault, and repair takes about a second, so randomly timed faults seldom disturb a repair.
+//! Faults 1, 3 and 5 of a chain are *outages*, in which some nodes miss writes. `Choices` makes the random decisions,
+//! and records each under a label, so that `explore` can later repeat or mutate it.
 
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use super::faults::{self, FaultCandidate};
 
 /// When the first fault begins, so that nodes have data by then.
 const FIRST_FAULT_AT: Duration = Duration::from_millis(500);
-/// The durations of an outage. Peers mark a node down after a second; exceeding that is listed twice to be likelier.
+/// Possible outage durations. 1500 ms is long enough for peers to mark a node down, and is listed twice to favour it.
 const OUTAGES_MS: [u64; 3] = [400, 1500, 1500];
 /// This long after an outage, hinted handoff is typically under way, and the node still lacks some writes.
 const REPAIR_DELAY: Duration = Duration::from_millis(150);
@@ -38,13 +39,13 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choic
     for index in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(index, candidates, choices);
         let fault = fault.with_target_node(|| draw_nodes(index, suite, victim, choices));
-        // Two faults of one kind may exceed what the target tolerates. They may overlap only if its replica placement
-        // is known, because the harness can then tell from the quorums which guarantees must still hold.
-        let is_same_kind = |other: &&FaultSpec| {
+        // Two overlapping faults of one kind may exceed what the target tolerates. Allow them only if the harness knows
+        // which nodes store each key (`Placement`), because it can then tell which guarantees must still hold.
+        let must_not_overlap = |other: &&FaultSpec| {
             other.kind() == fault.kind() && !suite.cluster.supports(Capability::Placement)
         };
-        let ends = suite.faults.iter().filter(is_same_kind).map(FaultSpec::timing);
-        let earliest = ends.map(|timing| timing.at.unwrap_or_default() + timing.lasting).max();
+        let timings = suite.faults.iter().filter(must_not_overlap).map(FaultSpec::timing);
+        let earliest = timings.map(|timing| timing.at.unwrap_or_default() + timing.lasting).max();
         let timed_variants: Vec<_> = start_times(suite)
             .into_iter()
             .filter(|(_, at)| Some(*at) >= earliest)

@@ -1,6 +1,6 @@
-//! `schism replay`: runs a saved plan (a suite with all random choices fixed) again, once or many times. With many
-//! runs, it counts how often each anomaly recurs. `exact` replays a run that `--record` recorded in QEMU, and
-//! `crash_state` restarts a program on the data files that `schism crash-points` saved after a simulated crash.
+//! `schism replay`: runs a saved plan (a suite with all random choices fixed) again, and can count how often each
+//! anomaly recurs. The module `exact` replays a QEMU recording instead. The module `crash_state` restarts a program on
+//! a *crash state*: the data files that `schism crash-points` saved after a simulated crash.
 
 mod crash_state;
 mod exact;
@@ -73,6 +73,7 @@ pub(crate) struct ReplayArguments {
 }
 
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
+    // With `--snapshot`, the findings of the replay are compared with those saved in that file.
     let origin =
         if arguments.exact.exact { FindingsOrigin::Recorded } else { FindingsOrigin::Live };
     let work = arguments.snapshot.with_comparison(origin, |reporter| {
@@ -136,14 +137,14 @@ fn replay_plan(
         let original_anomalies = batch::anomaly_kinds(&recorded.saved_findings());
         return replay_many(&plan, &original_anomalies, runs, arguments, reporter);
     }
-    let (directory, runs) = match repeat {
+    let (directory, runs_arg) = match repeat {
         Some(_) => (open_prepared_run_dir(&recorded.plan_file())?, String::new()),
         None => (create_run_dir(&plan, runs, reporter)?, runs_flag(runs)),
     };
     let repro_command = repeat.clone().filter(|command| !command.is_empty()).unwrap_or_else(|| {
         let command = recorded.replay_command();
         let record = if *record { " --record" } else { "" };
-        format!("{command}{record}{runs}{}{}", network_mode.as_argument(), checkers.flags())
+        format!("{command}{record}{runs_arg}{}{}", network_mode.as_argument(), checkers.flags())
     });
     let result = execute_run(&plan, &directory, *network_mode, *record, &repro_command, *checkers);
     reporter.add_run(directory.path(), &arguments.plan.to_string_lossy());

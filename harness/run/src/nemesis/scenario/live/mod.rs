@@ -1,9 +1,9 @@
-//! Executes the `schism ctl` calls of a `schism up` session, and records them as a *scenario* (a list of fault steps).
+//! Executes the faults that a user requests with `schism ctl`, and records them as a *scenario*: steps to replay later.
 //!
-//! Each call asks for one step, and several calls may wait at once, for example for a leader. Only when a step can run
-//! is it appended to the [`ScenarioRound`] that executes the scenario, after a `sleep` step for the time since the last
-//! one. Refused or cancelled calls are never appended, so a replay makes the same random choices. *Bindings* map
-//! selectors such as `leader` to nodes.
+//! Each `schism ctl` call asks for one step. Several calls may wait at once, for example for a leader. When a step can
+//! run, a `sleep` step for the elapsed time and the step itself are appended to the [`ScenarioRound`], which executes
+//! them. Refused or cancelled calls are never appended, so a replay makes the same random choices. Steps name nodes by
+//! *selectors* such as `leader`, and the round's *bindings* map these to actual nodes.
 
 mod events;
 mod faults;
@@ -59,7 +59,7 @@ struct OpenCall {
     /// Whether the reply is delayed until restarted nodes answer, and commands and membership changes have ended.
     awaits_effect: bool,
     leader_query: LeaderQuery,
-    listener: Option<TriggerListener>,
+    listener: Option<TriggerListener>, // Watches for the event that an `await` step waits for.
     /// The numbers of the faults that the call has started or stopped. `None` until it has done so.
     faults: Option<Vec<u64>>,
     answer: ControlAnswer,
@@ -72,8 +72,9 @@ enum CallState {
 }
 
 impl LiveScenario {
-    pub(crate) fn new(act: ScenarioAct, cluster: &Cluster) -> LiveScenario {
-        let mut round = ScenarioRound::new(0, Arc::new(act), 0);
+    pub(crate) fn new(scenario: ScenarioAct, cluster: &Cluster) -> LiveScenario {
+        let (fault_index, round_number) = (0, 0);
+        let mut round = ScenarioRound::new(fault_index, Arc::new(scenario), round_number);
         round.bindings = round.bind_among_members(&[], cluster);
         LiveScenario {
             round,
@@ -103,7 +104,7 @@ impl LiveScenario {
         }
     }
 
-    /// Returns when to advance again. A call is polled less often the longer it waits.
+    /// Returns how long to wait before the next `advance`. A call is polled less often the longer it waits.
     pub(crate) fn poll_interval(&self, max: Duration) -> Duration {
         self.calls
             .last()
