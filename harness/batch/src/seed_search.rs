@@ -35,7 +35,7 @@ pub trait SearchProgress {
     /// Whether the results match the expectation, so that their files can be removed.
     fn is_as_expected(&self) -> bool;
 
-    /// Whether the runs so far already give a result, which is then reported even if the search is cancelled.
+    /// Whether the runs so far are enough for a result. If so, cancelling the search reports it instead of an error.
     fn is_conclusive(&self) -> bool {
         false
     }

@@ -1,4 +1,4 @@
-//! Measures how slow the test machines' disks and network are, so that timeouts they cause are not blamed on servers.
+//! Measures the test machines' disk and network delays, so that the servers are not blamed for the resulting timeouts.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! The nodes under test. Each is a child process: in a network namespace, behind TCP relays, or on a remote host.
 //!
-//! [`Cluster`] starts nodes, and injects and heals faults; its caller decides when and where. *Tested* nodes receive
-//! faults, unlike support services and one-off jobs. A *spare* is a tested node that is stopped until it joins the
-//! cluster. Each node leaves its configuration, log and data in `nodes/<id>/` of the run directory.
+//! [`Cluster`] starts nodes, and injects and heals faults; its caller decides when and where. Only *tested* nodes
+//! receive faults; support services and one-off jobs do not. A *spare* is a tested node that stays stopped until it
+//! joins the cluster. Each node leaves its configuration, log and data in `nodes/<id>/` of the run directory.
 
 pub mod catch_up;
 pub mod clocks;
@@ -66,7 +66,7 @@ use crate::tasks::join_all;
 
 /// How long a node may take to answer a new client.
 const READY_CHECK_TIMEOUT: Duration = Duration::from_millis(250);
-/// A shutdown stops the leader this long after the followers, or it might try to hand over to one that is stopping.
+/// The leader is stopped this long after its followers, so that it cannot hand leadership to one that is stopping.
 const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
 
 /// How the process of each node ended. `None`: it was not running.
@@ -87,8 +87,8 @@ pub struct Cluster {
     pub hosts_file: String,
     /// The `timeouts` of the suite.
     pub timeouts: Timeouts,
-    /// The nodes that had a disk fault. They are watched for reading data from outside their data directory, because
-    /// disk faults cannot reach such data (see [`off_disk`]).
+    /// The nodes that had a disk fault. Such a fault reaches only the data directory, so we watch whether these nodes
+    /// read their data from somewhere else (see [`off_disk`]).
     pub watched_disks: BTreeSet<String>,
     /// Notices when the disk with the run directory is full.
     pub disk_space: DiskSpaceWatch,

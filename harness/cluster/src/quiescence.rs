@@ -2,7 +2,7 @@
 //!
 //! Quiescent means: every node answers, none reports background work such as hinted handoff, and all replicas of a
 //! shard have the same digest. This must hold over a period, because one poll misses writes in flight between nodes.
-//! Only then can the reads at the end of a run prove that data was lost, so without it the run cannot be `Valid`.
+//! The reads at the end of a run can prove data loss only in a quiescent cluster, so a `Valid` verdict requires one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,14 +30,14 @@ pub(crate) fn find_divergence(replies: &BTreeMap<String, ReplicaReply>) -> Optio
     }
     let differing = digests_by_shard.iter().find(|(_, digests)| digests.len() > 1);
     differing.map(|(shard, digests)| match *shard {
-        // The bundled store's digests are Merkle roots. Other servers report one replication position, without a shard.
+        // An empty shard name means that the server reports a single replication position instead of Merkle roots.
         "" => format!("replicas show {} different states", digests.len()),
         shard => format!("replicas of {shard} show {} Merkle roots", digests.len()),
     })
 }
 
-/// Waits until the cluster has stayed quiescent for `stable_for`, and returns how long that took. If a poll after
-/// `timeout` finds that the cluster is not quiescent, returns the reason.
+/// Polls the `nodes` until the cluster has stayed quiescent for `stable_for`, and returns how long that took. Once
+/// `timeout` has passed, the next poll that finds it not quiescent ends the wait, and the error says why.
 pub async fn quiesce(
     nodes: &BTreeMap<String, NodeProbe>,
     timeout: Duration,
@@ -71,12 +71,12 @@ pub async fn quiesce(
 
 /// Fails unless the replicas agree in each database that the tested service uses. [`quiesce`] skips that comparison.
 pub async fn compare_dependencies(nodes: &BTreeMap<String, NodeProbe>) -> Result<(), String> {
-    let mut roles = BTreeMap::<&str, BTreeMap<String, ReplicaReply>>::new();
+    let mut replies_by_role = BTreeMap::<&str, BTreeMap<String, ReplicaReply>>::new();
     for (name, probe) in nodes.iter().filter(|(_, probe)| probe.node.group().is_dependency()) {
         let reply = query_replica(probe).await;
-        roles.entry(&probe.node.group().name).or_default().insert(name.clone(), reply);
+        replies_by_role.entry(&probe.node.group().name).or_default().insert(name.clone(), reply);
     }
-    roles.iter().try_for_each(|(role, replies)| {
+    replies_by_role.iter().try_for_each(|(role, replies)| {
         find_divergence(replies).map_or(Ok(()), |why| Err(format!("role {role}: {why}")))
     })
 }
@@ -95,29 +95,28 @@ mod tests {
         [hints_pending, awaiting_replies, nodes_down, catching_up]: [u64; 4],
         root: &str,
     ) -> ReplicaState {
-        let quiet = BackgroundWork { hints_pending, awaiting_replies, nodes_down, catching_up };
+        let work = BackgroundWork { hints_pending, awaiting_replies, nodes_down, catching_up };
         let digests = vec![("set/n1,n2".to_owned(), root.to_owned())];
-        ReplicaState { busy: quiet.describe_pending(), digests, position: None }
+        ReplicaState { busy: work.describe_pending(), digests, position: None }
     }
 
-    fn of(replies: [ReplicaReply; 2]) -> BTreeMap<String, ReplicaReply> {
+    fn named(replies: [ReplicaReply; 2]) -> BTreeMap<String, ReplicaReply> {
         ["n1".to_owned(), "n2".to_owned()].into_iter().zip(replies).collect()
     }
 
     #[test]
-    fn equal_roots_without_hints_are_rest() {
-        assert_eq!(find_divergence(&of([Ok(reply([0; 4], "a")), Ok(reply([0; 4], "a"))])), None);
+    fn equal_digests_without_background_work_are_quiescent() {
+        assert_eq!(find_divergence(&named([Ok(reply([0; 4], "a")), Ok(reply([0; 4], "a"))])), None);
     }
 
     #[test]
-    fn what_is_pending_or_missed_or_silent_or_lags_or_differs_is_unrest() {
+    fn background_work_errors_and_differing_digests_prevent_quiescence() {
         let why =
-            |other| find_divergence(&of([Ok(reply([0; 4], "a")), other])).expect("not at rest");
+            |other| find_divergence(&named([Ok(reply([0; 4], "a")), other])).expect("not at rest");
         assert_eq!(why(Ok(reply([2, 0, 0, 0], "a"))), "n2 has 2 hints to hand over");
         assert_eq!(why(Ok(reply([0, 0, 1, 0], "a"))), "n2 has marked 1 nodes down");
         assert_eq!(why(Ok(reply([0, 3, 0, 0], "a"))), "n2 waits for 3 late answers");
-        let lags = "n2 has yet to sync with 4 replicas";
-        assert_eq!(why(Ok(reply([0, 0, 0, 4], "a"))), lags);
+        assert_eq!(why(Ok(reply([0, 0, 0, 4], "a"))), "n2 has yet to sync with 4 replicas");
         assert_eq!(why(Err("refused".to_owned())), "n2 does not answer: refused");
         assert_eq!(why(Ok(reply([0; 4], "b"))), "replicas of set/n1,n2 show 2 Merkle roots");
     }

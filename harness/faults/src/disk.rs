@@ -1,7 +1,7 @@
 //! The `disk` fault: makes the disk of a running node return errors, fill up or slow down.
 //!
-//! After a failed write or fsync the state of the file is unknown, so a storage engine is right to refuse all further
-//! writes. If any operation failed, healing therefore simulates a power loss, and restarts the node with only its
+//! After a failed write or fsync the state of the file is unknown, so a storage engine may rightly refuse all further
+//! writes. So if any operation failed, the fault ends with a simulated power loss, and the node restarts with only its
 //! synced data. Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020.
 
 use std::fmt;
@@ -62,9 +62,9 @@ pub struct DiskAct {
     power_loss: bool,
 }
 
-impl_affected!(DiskAct.node);
+impl_affected!(DiskAct.node); // Declares `node` as the node that the act affects.
 
-/// Carries out one `DiskAct` on the cluster.
+/// The *nemesis* of this fault: the object that injects and heals one `DiskAct`.
 pub struct Disk {
     act: DiskAct,
     /// The disk's counts of failed and delayed operations when the fault began.
@@ -144,9 +144,9 @@ impl Nemesis for Disk {
             if self.act.power_loss { Some(cx.cluster.power_off(node).await?) } else { None };
         // Stop injecting errors before reading the counts. Otherwise a failure in between would go unnoticed.
         cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &DiskFaultSettings::default())?;
-        let now = cx.cluster.disk(&self.act.node)?.fault_counts()?;
-        let failed = now.failures().saturating_sub(self.counts_before.failures());
-        let slow = now.slow_syncs.saturating_sub(self.counts_before.slow_syncs);
+        let counts = cx.cluster.disk(&self.act.node)?.fault_counts()?;
+        let failed = counts.failures().saturating_sub(self.counts_before.failures());
+        let slow = counts.slow_syncs.saturating_sub(self.counts_before.slow_syncs);
         cx.evidence.set_effective(failed + slow > 0);
         cx.evidence.note("operations that failed", failed);
         cx.evidence.note("syncs that were slow", slow);

@@ -59,15 +59,16 @@ fn is_every_link(links: &[Shape]) -> bool {
 
 impl ImpairSpec {
     fn selection(&self) -> LinkSelection<'_> {
-        // `links` defaults to every link. That default does not apply if any other option selects links.
-        let selects_others = !self.nodes.is_empty()
+        // `links` defaults to every link. If another option selects links, ignore that default by passing no shapes.
+        let has_other_selector = !self.nodes.is_empty()
             || !self.groups.is_empty()
             || !self.at_once.is_one()
             || self.clients
             || !self.direction.is_both();
         let shapes =
-            if selects_others && is_every_link(&self.links) { &[] } else { &self.links[..] };
-        let mut common = self.common();
+            if has_other_selector && is_every_link(&self.links) { &[] } else { &self.links[..] };
+        let mut common = self.common(); // The options that all faults have: nodes and timing.
+        // `at_once` is how many nodes one injection affects. For client links the default is all nodes instead of one.
         if self.clients && self.nodes.is_empty() && self.at_once.is_one() {
             common.at_once = AtOnce::All;
         }
@@ -84,7 +85,7 @@ impl ImpairSpec {
     }
 }
 
-/// The state of one active `impair` fault. Its act (planned injection) holds the links and their impairment.
+/// The *nemesis* of this fault: the object that injects and heals one *act* (a planned injection).
 pub struct Impair {
     act: ImpairAct,
     counters_at_start: LinkStatistics,

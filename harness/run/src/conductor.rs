@@ -1,5 +1,5 @@
-//! Runs the phases of a run in order, and completes its history at the end, even after an error or an interrupt.
-//! Besides operations, a history has *notes* (the harness's observations) and *gaps* (what it could not check).
+//! Runs the phases of a test run in order, and completes its history at the end, even after an error or an interrupt.
+//! Besides client operations, a history has *notes* (the harness's observations) and *gaps* (what it could not check).
 
 use anyhow::Result;
 use checker::Reason;
@@ -46,8 +46,9 @@ impl<'r> Conductor<'r> {
     /// Runs all phases: setup, workloads under faults, recovery, final reads, and a last test of availability.
     /// `containers` describes the workloads that run inside the target's own containers, if there are any.
     pub async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
-        let Conductor { supervisor, machine_load: load, leader_changes, .. } = self;
+        let Conductor { supervisor, machine_load, leader_changes: leaders, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
+        // Sync the files that the nodes wrote while initializing, so that a simulated power loss cannot destroy them.
         if plan.suite.cluster.syncs_first_start() {
             supervisor.cluster.make_disks_durable().await?;
         }
@@ -57,18 +58,20 @@ impl<'r> Conductor<'r> {
         }
         // Record which nodes no client talks to by design, so that the report does not warn that they were idle.
         idle_replicas::record_backends(supervisor)?;
+        // Some clients share one external process, which stays alive while this guard is held.
         let client_process = clients.keep_process_alive();
         supervisor.cluster.supervise_during(clients.await_connectable()).await??;
         supervisor.find_primary().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
         // Run the workloads and faults. The returned timer limits all later waits for the cluster to recover.
-        let (generators, mut timer) = run_timeline(supervisor, load, leader_changes).await?;
+        let (generators, mut timer) = run_timeline(supervisor, machine_load, leaders).await?;
         // Restart the shared client process, so that a timed-out request cannot take effect during the final reads.
         drop(client_process);
         let _client_process = clients.keep_process_alive();
         if plan.suite.workloads.is_empty() {
             await_ready_nodes(supervisor).await?;
+            // Record any period without a single leader that is still going on.
             supervisor.elections.record_open_periods()?;
             return await_stable_nodes(supervisor).await;
         }
@@ -82,10 +85,9 @@ impl<'r> Conductor<'r> {
         let final_checks = |it: &dyn Workload| it.hooks().map_or_default(RunHooks::final_checks);
         invoke_serially(supervisor, "checks", final_checks).await?;
         containers.record_gaps(supervisor)?;
-        // `target_state` is `None` if the target's repair command failed. The final reads return `None` if they had to
-        // restart a node; the replicas must then converge again before the reads are repeated.
+        // A read attempt returns `None` if it had to restart a node. We then wait for quiescence again, and retry.
         let is_quiescent = loop {
-            let Some(state) = target_state else { break false };
+            let Some(state) = target_state else { break false }; // The target's repair command failed.
             match read_final_state(supervisor, &mut timer, state).await? {
                 Some(is_quiescent) => break is_quiescent,
                 None => target_state = await_quiescence(supervisor, &mut timer).await?,
@@ -98,12 +100,13 @@ impl<'r> Conductor<'r> {
             probe_availability(supervisor, &timer, &generators).await?;
         }
         await_stable_nodes(supervisor).await?;
+        // A replica of a service that received no traffic was not tested, so record a gap for it.
         idle_replicas::record_gaps(supervisor)?;
         // If a node reads data from outside the disk that the harness controls, disk faults did not test that data.
         if let Some(reason) = find_late_outside_read(&mut supervisor.cluster)? {
             recorder.record_gap(Reason::DataOutsideDisk.because(&reason))?;
         }
-        if let Some(changes) = leader_changes.summarize(&supervisor.cluster).await {
+        if let Some(changes) = leaders.summarize(&supervisor.cluster).await {
             recorder.record_note(&changes)?;
         }
         supervisor.finish_elections().await
@@ -116,7 +119,7 @@ impl<'r> Conductor<'r> {
         Ok(output)
     }
 
-    /// Stops the cluster, and completes the history with assertions and coverage marks (named hit counters).
+    /// Stops the cluster, and records the servers' own assertions and their *marks* (hit counters of code paths).
     pub async fn stop(mut self, scrapers: marks::MetricScrapers) -> Result<()> {
         let run = self.supervisor.run;
         run.progress.set_phase("stopping");

@@ -1,6 +1,6 @@
-//! Truncates the history of a run that lost a remote host, at the last moment at which all hosts still worked. The loss
-//! is an unplanned fault that never heals, so a later anomaly need not be a bug, but an earlier one still is. The
-//! truncated history is checked like that of a run that was interrupted at that moment.
+//! Truncates the history of a run that lost a remote host, at the last moment when all hosts still worked. Losing a
+//! host is an unplanned fault that never heals, so anomalies after it need not be bugs. Anomalies before it are still
+//! real, so the truncated history is checked as if the run had been interrupted at that moment.
 
 use std::fs::OpenOptions;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -41,7 +41,7 @@ struct HostFailure {
 }
 
 impl HostFailure {
-    /// Removes all events from the first that the failure may explain. *Requires* that nothing writes to `history`.
+    /// Cuts the file at the first event that the host's failure may have caused. *Requires* that no writer is active.
     fn truncate(self, history: &Path) -> io::Result<()> {
         std::fs::copy(history, history.with_file_name(UNTRUNCATED_FILE))?;
         let mut file = OpenOptions::new().read(true).append(true).open(history)?;
@@ -49,7 +49,7 @@ impl HostFailure {
         for line in BufReader::new(&file).lines() {
             let line = line?;
             let event = serde_json::from_str(&line)?;
-            is_past_cut |= self.may_explain(&event);
+            is_past_cut |= self.may_have_caused(&event);
             if is_past_cut {
                 summaries.extend(self.as_summary_note(event));
             } else {
@@ -60,14 +60,15 @@ impl HostFailure {
         summaries.iter().try_for_each(|note| writeln!(file, "{}", serde_json::to_string(note)?))
     }
 
-    fn may_explain(self, event: &Event) -> bool {
+    fn may_have_caused(self, event: &Event) -> bool {
+        // A node's crash shortly before the host went silent may have been part of the host's shutdown.
         let margin = Crash::from_event(event).map_or(Duration::ZERO, |_| SHUTDOWN_MAX);
         Duration::from_nanos(event.time) + margin > self.worked_until
     }
 
-    /// Returns `event` if it must survive truncation: a note (the harness's own event) that is written at the end
-    /// but describes the whole run. The `Starved` note lists the machines' delays, so the hosts' delay is added to it.
+    /// Returns `event` if it is a summary that the harness writes last, about the whole run. Those survive truncation.
     fn as_summary_note(self, event: Event) -> Option<Event> {
+        // `Starved` reports how slow the test machines were. Include the longest heartbeat delay in it.
         if let Some(mut note) = Starved::from_event(&event) {
             let delay_ms = u64::try_from(self.longest_delay.as_millis()).ok();
             note.latest_host_ms = note.latest_host_ms.max(delay_ms);

@@ -1,7 +1,7 @@
 //! Measures the CPU and disk use of a run's servers and clients, to tell whether they may have overloaded the machine.
 //!
-//! If their load was light and the run still lacked CPU, other programs caused that, and the run may be retried. All
-//! descendants of the run's process count as servers here, except forks of the harness itself. Source: proc(5).
+//! A run that was starved of CPU may be retried only if other programs were to blame, that is, if its own load was
+//! light. Here, a *server* is any descendant of the run's process that is not a fork of the harness. Source: proc(5).
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -12,9 +12,9 @@ use sandbox::process::descendants::{cpu_time, descendants};
 use super::capacity::cpu_count;
 
 const WINDOW: Duration = Duration::from_secs(1);
-/// A load is light if in each `WINDOW` it uses at most `CPUS_MAX` CPUs, and at most `SHARE_MAX` of all CPUs.
+/// A load is light if in each `WINDOW` it uses at most `CPUS_MAX` CPUs, and at most `CPU_SHARE_MAX` of all CPUs.
 const CPUS_MAX: f64 = 0.5;
-const SHARE_MAX: f64 = 0.25;
+const CPU_SHARE_MAX: f64 = 0.25;
 /// A light load also writes at most this many bytes per second, because more can delay an fsync.
 const WRITE_RATE_MAX: f64 = 20e6;
 
@@ -43,8 +43,8 @@ impl ServerLoad {
         if self.sampled_at.elapsed() < WINDOW {
             return;
         }
-        let seconds =
-            std::mem::replace(&mut self.sampled_at, Instant::now()).elapsed().as_secs_f64();
+        let seconds = self.sampled_at.elapsed().as_secs_f64();
+        self.sampled_at = Instant::now();
         let before = std::mem::replace(&mut self.usage, usage_by_pid(self.run_pid.cast_signed()));
         if self.usage.is_empty() {
             return;
@@ -55,10 +55,10 @@ impl ServerLoad {
             });
             added.sum::<u64>() as f64 / seconds
         };
-        let is_light = per_second(|usage| usage.cpu_ms) / 1000.0
-            <= CPUS_MAX.min(cpu_count() as f64 * SHARE_MAX)
+        let cpus_used = per_second(|usage| usage.cpu_ms) / 1000.0;
+        let is_light = cpus_used <= CPUS_MAX.min(cpu_count() as f64 * CPU_SHARE_MAX)
             && per_second(|usage| usage.written_bytes) <= WRITE_RATE_MAX;
-        self.is_light = Some(is_light && self.is_light != Some(false));
+        self.is_light = Some(is_light && self.is_light.unwrap_or(true));
     }
 
     pub(super) fn is_light(&self) -> bool {

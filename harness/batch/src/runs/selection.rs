@@ -1,8 +1,8 @@
 //! The runs of a batch (suites × seeds), and how `--shard 2/4` divides them among CI jobs.
 //!
-//! The runs are ordered by suite name and then by seed, and assigned to shards round-robin. So shards are disjoint and
-//! complete, each gets a share of every suite, and the order of the arguments does not matter. `schism merge` uses this
-//! rule to list the runs of a missing shard, so changing it changes the format of `batch.json`.
+//! The runs are ordered by suite name and then by seed, and assigned to shards round-robin. So each run is in exactly
+//! one shard, every suite is spread over the shards, and the order of arguments does not matter. `schism merge` uses
+//! the same rule to list the runs of a missing shard, so a change to it would misread existing `batch.json` files.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -48,7 +48,7 @@ impl Shard {
         index % u64::from(self.count) + 1 == u64::from(self.number)
     }
 
-    /// Returns how many of the runs `numbers` are in this shard. `Seeds` is used here as a range of run numbers from 1.
+    /// Returns how many of the run `numbers` (counted from 1) are in this shard. `Seeds` serves only as a range here.
     pub fn count_runs_in(self, numbers: Seeds) -> u64 {
         let before_first =
             numbers.iter().take_while(|number| !self.has_run(number.wrapping_sub(1))).count();

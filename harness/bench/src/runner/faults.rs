@@ -33,7 +33,7 @@ use super::{BenchChecks, BenchSession, Servers};
 pub(super) enum FaultEvent {
     /// The warm-up begins, so the generator may start.
     Start,
-    /// Fault `number` begins. It is sent a second time, with the nodes in `name`, once the fault has chosen them.
+    /// Fault `number` begins. This is sent twice: `name` is first `kill`, then `kill n1` once the nodes are chosen.
     Begin {
         number: u64,
         name: String,
@@ -56,7 +56,7 @@ struct FaultEventForwarder(mpsc::UnboundedSender<FaultEvent>);
 impl Observer for FaultEventForwarder {
     fn observe(&mut self, event: &Event) {
         let at = Instant::now();
-        // Skip a scenario (a scripted sequence of faults), because each of its faults has events of its own.
+        // Skip the events of a whole scenario (a scripted sequence of faults): each fault in it has its own events.
         let fault =
             Fault::from_event(event).filter(|fault| fault.kind.as_deref() != Some("scenario"));
         let forwarded = match fault {
@@ -93,15 +93,15 @@ impl FaultRun<'_> {
         servers: Servers,
     ) -> Result<BenchChecks> {
         let FaultRun { plan, directory, journal, clients } = *self;
-        let (loaded, has_loaded) = oneshot::channel();
+        let (loaded, records_loaded) = oneshot::channel();
         let (sender, events) = mpsc::unbounded_channel();
         let channels = NemesisChannels { loaded, events };
         let measurement = session.start_generator(servers, Some(channels));
-        if cluster.supervise_during(has_loaded).await?.is_err() {
+        if cluster.supervise_during(records_loaded).await?.is_err() {
             // The generator ended before it had stored its records, so its result holds the reason.
             return measurement.await;
         }
-        let scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
+        let metric_scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
         let leader_watch = cluster.watch_leaders();
         let clock = RunClock::start();
         journal.record_origin(clock.started_at().into_std(), clock.wall_start);
@@ -120,20 +120,21 @@ impl FaultRun<'_> {
             availability: &availability,
             session: None,
         };
+        // The conductor runs the phases of a test run, and injects the faults on schedule.
         let mut conductor = Conductor::new(run, cluster, journal);
         conductor.execute_phases(&ContainerWorkloads::default()).await?;
         let mut checks = conductor.supervise_during(measurement).await??;
         drop(leader_watch);
-        conductor.stop(scrapers).await?;
+        conductor.stop(metric_scrapers).await?;
         let history = read_history(&directory.history())?;
         checks.extend(problems(plan, &history));
-        checks.gaps.extend(Scope::gaps_in(&history).into_iter().map(Gap::scope));
+        checks.gaps.extend(Scope::gaps_in(&history).into_iter().map(Gap::scope)); // What was not checked.
         Ok(checks)
     }
 }
 
-/// Returns a failed `Check` for each violation in `history`, and an `Err` for each *gap*: a reason why a checker could
-/// not decide. The gap `NoWorkload` is left out, because this history never has client operations.
+/// Returns `Ok` with a failed `Check` for each checker that found a violation, and `Err` for each reason why a checker
+/// could not decide. The reason `NoWorkload` is left out, because this history never has client operations.
 fn problems(plan: &Plan, history: &History) -> Vec<Result<Check, Undecided>> {
     let mut findings = derive_findings(plan, history, &Budget::default());
     findings.push(fault_checker(plan).check(history));

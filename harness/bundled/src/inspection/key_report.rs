@@ -20,7 +20,7 @@ pub(super) struct NodeReply {
     pub(super) state: Result<KeyState>,
 }
 
-/// Builds the report. It shows the key's replicas as the first answering node sees them, and any differing view.
+/// Builds the report. Nodes may disagree on which replicas hold the key, so the header shows the first answer.
 pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
     let states: Vec<&KeyState> =
         replies.iter().filter_map(|reply| reply.state.as_ref().ok()).collect();
@@ -59,12 +59,13 @@ pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
         nodes.insert(node.clone(), json);
     }
     Ok(KeyReport {
-        text: lines.iter().map(|line| escape_except(line, &[])).join("\n"),
+        text: lines.iter().map(|line| escape_except(line, /* kept */ &[])).join("\n"),
         json: json!({ "key": key, "placement": placement, "nodes": nodes }),
     })
 }
 
-/// The writers (`NODE/EPOCH`) in all vector clocks. Epochs are long, so those of n1 are shown as `n1`, `n1#2`, ….
+/// All *actors* in the vector clocks. An actor is a writer, named `NODE/EPOCH`. Epochs are long numbers, so the report
+/// abbreviates the actors of node n1 as `n1`, `n1#2`, and so on.
 struct Actors<'a>(BTreeSet<&'a str>);
 
 impl<'a> Actors<'a> {
@@ -102,7 +103,7 @@ impl<'a> Actors<'a> {
         format!("{values}  clock {{{}}}", self.format_counters(&record.clock, " "))
     }
 
-    fn rows(&self, state: &KeyState, reported: &KeyPlacement) -> Vec<String> {
+    fn rows(&self, state: &KeyState, header_placement: &KeyPlacement) -> Vec<String> {
         let mut rows: Vec<String> = state.record.iter().map(|record| self.render(record)).collect();
         for (owner, hint) in &state.hints {
             rows.push(format!("hint for {owner}: {}", self.render(hint)));
@@ -111,9 +112,9 @@ impl<'a> Actors<'a> {
             rows.push("nothing".to_owned());
         }
         if state.catching_up {
-            rows[0] += " (catching up)";
+            rows[0] += " (catching up)"; // The node must still fetch data from other replicas.
         }
-        if state.placement.replicas != reported.replicas {
+        if state.placement.replicas != header_placement.replicas {
             rows.push(format!("places the key on {}", state.placement.replicas.join(" ")));
         }
         rows

@@ -1,5 +1,5 @@
-//! Formats the results of `schism selftest`. For each bug planted in schism's own store, a row shows how often and how
-//! fast the harness found it, and the verdicts of its *control runs*: the same suite without the bug.
+//! Formats the results of `schism selftest`, one row per bug planted in schism's own store. A row shows how many
+//! *trials* (searches for the bug) found it, how fast, and the verdicts of the *control runs*, which lack the bug.
 
 use checker::Verdict;
 
@@ -17,7 +17,8 @@ const HEADER: [&str; 8] = [
     "control run",
 ];
 
-/// Returns the table with aligned columns. `operations` and `counterexample` are median numbers of operations.
+/// Returns the table with aligned columns. `median s` and `95 % s` are the seconds needed to find the bug. `operations`
+/// is the median number of client operations until then, and `counterexample` the median size of the counterexample.
 pub fn format_table(rows: &[SelftestRow]) -> String {
     let header = HEADER.map(str::to_owned);
     let lines: Vec<[String; 8]> = std::iter::once(header).chain(rows.iter().map(cells)).collect();
@@ -46,9 +47,9 @@ fn cells(row: &SelftestRow) -> [String; 8] {
 /// Formats the verdicts on the control runs: `20/20 valid`, followed by other verdicts if there are any.
 fn format_controls(row: &SelftestRow) -> String {
     let count = |verdict| row.count_controls(verdict);
-    let others =
+    let other_verdicts =
         [Verdict::Unknown, Verdict::Invalid].into_iter().filter(|verdict| count(*verdict) > 0);
-    let others = others.map(|verdict| format!(", {} {verdict}", count(verdict)));
+    let others = other_verdicts.map(|verdict| format!(", {} {verdict}", count(verdict)));
     format!("{}/{} valid{}", count(Verdict::Valid), row.controls.len(), others.collect::<String>())
 }
 

@@ -1,6 +1,6 @@
-//! Applies clock skew on the machine where a node runs. Each active skew has a numbered slot in a control file. Either
-//! the server reads that file itself, or an `LD_PRELOAD` library does. Go and static programs bypass that library, so
-//! the skews are also patched into their vDSO, the code that the kernel maps into each process for reading the time.
+//! Skews the clock of a node, on the machine where it runs. Each active skew has a numbered slot in a control file. A
+//! cooperating server reads that file itself; for others, an `LD_PRELOAD` library does. Go programs and static binaries
+//! bypass that library, so we also patch their vDSO: the kernel's code in each process for reading the time.
 
 use anyhow::{Context, Result};
 use plan::skew::Skew;

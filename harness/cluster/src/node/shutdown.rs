@@ -1,5 +1,5 @@
-//! Classifies how a node exited after its stop signal, from its exit status and log. A crash is reported as a
-//! violation. An *unclean* shutdown is doubtful, such as an unexpected exit code, and makes the verdict `Unknown`.
+//! Classifies how a node exited after its stop signal, from its exit status and log. A *crash* is a violation. An
+//! *unclean* shutdown, such as an unexpected exit code, is suspicious but proves no bug, so the verdict is `Unknown`.
 
 use std::time::Duration;
 
@@ -78,16 +78,17 @@ fn classify(exit: ExitEvidence, logged: LogSeverity, scope: ShutdownScope) -> Sh
         if scope == ShutdownScope::WithDependencies { LogSeverity::Nothing } else { logged };
     match (exit_signal(exit), exit.code) {
         _ if has_fatal_signal(exit) => ShutdownOutcome::Crash,
-        // Exit code 0 may hide a panic in a background thread. Code 1 with an error may be just the signal's exception.
+        // A background thread can panic although the process exits with 0.
         (None, Some(0)) if logged == LogSeverity::Panic => ShutdownOutcome::Unclean,
+        // This is no proof of a crash, because some programs handle the stop signal by raising an exception.
         (None, Some(1)) if logged == LogSeverity::Error => ShutdownOutcome::Unclean,
-        // Dying of SIGTERM or SIGINT is a normal way to stop. A server must handle any other stop signal, so that one
-        // is clean only as an exit code (128 + signal), from a wrapper shell that has trapped and forwarded it.
+        // Dying of SIGTERM or SIGINT is a normal way to stop, but a server must handle the other stop signals. Those
+        // are clean only in the form of exit code 128 + signal, which a wrapper shell returns after forwarding them.
         (Some(SIGTERM | SIGINT), _)
         | (None, Some(0))
         | (Some(SIGHUP | SIGQUIT | SIGUSR1 | SIGUSR2), Some(_)) => ShutdownOutcome::Clean,
         (Some(_), _) if is_alone => ShutdownOutcome::Unclean,
-        // When several nodes stop, the signal is the harness's: a wrapper died of it, or a slow node got SIGKILL.
+        // If several nodes stop, we assume that the harness sent the signal, such as SIGKILL to a node that was slow.
         (Some(_), _) => ShutdownOutcome::Clean,
         (None, _) if logged != LogSeverity::Nothing => ShutdownOutcome::Crash,
         (None, Some(PANIC_EXIT_CODE)) if scope != ShutdownScope::WithDependencies => {
@@ -100,8 +101,8 @@ fn classify(exit: ExitEvidence, logged: LogSeverity, scope: ShutdownScope) -> Sh
 }
 
 impl Node {
-    /// Classifies a shutdown, and stores a crash or an unclean shutdown for the report, unless a fault explains it.
-    /// `log_length` is the length of the log when the node was asked to stop.
+    /// Stores a crash or an unclean shutdown for the report. It ignores exit codes that the target declares as
+    /// expected, and failures that a fault explains. `log_length` is the log's length when the node was asked to stop.
     pub(crate) fn check_shutdown(
         &mut self,
         exit: ExitEvidence,

@@ -8,7 +8,7 @@
 //! Suite -initial-> Configuration -after(Reconfiguration)-> Configuration -after(…)-> …
 //! ```
 //!
-//! *Invariant*: `Configuration::after` returns only configurations that every node would start with.
+//! *Invariant*: `Configuration::after` never returns a configuration that a node would reject at startup.
 
 mod over_time;
 
@@ -82,7 +82,7 @@ pub struct Configuration {
     pub weights: Weights,
     /// Data centres and racks of the nodes.
     pub sites: BTreeMap<String, Site>,
-    /// For each node that replaced a dead one: the string from which the dead node's hash ring positions are derived.
+    /// A node's ring positions are hashed from a seed string. A node that replaced a dead one maps to that one's seed.
     pub token_seeds: BTreeMap<String, String>,
 }
 
@@ -137,17 +137,17 @@ impl Configuration {
 
     /// Returns an error for the first keyspace whose quorums are impossible.
     pub fn check(&self) -> Result<(), InvalidConfiguration> {
-        // With an unlimited `n`, every node that holds keys is a replica, so this counts the largest data centre.
-        let members = self.replicas_per_datacentre(usize::MAX).into_iter().max().unwrap_or(0);
+        // `n` applies per data centre. Passing `usize::MAX` as `n` counts all nodes that hold keys in each of them.
+        let n_max = self.replicas_per_datacentre(usize::MAX).into_iter().max().unwrap_or(0);
         let has_centres = self.sites.values().any(|site| *site != Site::default());
         self.keyspaces.iter().try_for_each(|(name, &Keyspace { n, r, w, .. })| {
             let invalid = |field, message| {
                 Err(InvalidConfiguration { keyspace: name.clone(), field, message })
             };
-            if !(1..=members).contains(&n) {
+            if !(1..=n_max).contains(&n) {
                 let scope = if has_centres { " in one data centre" } else { "" };
                 let message = format!(
-                    "n must be from 1 to the number of nodes that hold keys{scope} ({members}), not {n}"
+                    "n must be from 1 to the number of nodes that hold keys{scope} ({n_max}), not {n}"
                 );
                 return invalid("n", message);
             }

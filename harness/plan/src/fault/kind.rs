@@ -1,5 +1,5 @@
-//! The registry's type-erased entry for a kind of fault, and the serde code for the form `NAME: { options }`, which
-//! looks NAME up in the registry. A `FaultSpec` is a fault as a suite requests it; an `Act` is one planned injection.
+//! Defines `FaultKind`, the entry for one kind of fault in the global registry, and (de)serializes faults in the form
+//! `NAME: { options }`. A `FaultSpec` is a fault as a suite requests it; an `Act` is one planned injection of it.
 
 use std::any::{Any, TypeId};
 use std::fmt;
@@ -22,8 +22,8 @@ type Parse<T> = fn(&mut dyn erased_serde::Deserializer<'_>) -> Result<T, erased_
 pub struct FaultKind {
     /// The fault's name, documentation and requirements.
     pub info: FaultInfo,
-    /// Creates the nemesis, which injects and heals an act. It is `Any` because the trait `Nemesis` is in a higher
-    /// crate.
+    /// Creates the *nemesis*, the object that injects and heals an act. The result is boxed as `Any`, because the trait
+    /// `Nemesis` is defined in the crate `run`, which depends on this one.
     pub nemesis: fn(&Act) -> Box<dyn Any>,
     pub(crate) type_id: TypeId,
     /// Returns the JSON schema of its options.
@@ -40,12 +40,12 @@ impl FaultKind {
             nemesis,
             type_id: TypeId::of::<F>(),
             schema: F::Options::json_schema,
-            parse_options: |keys| erased_serde::deserialize(keys).map(FaultSpec::new::<F>),
-            parse_act: |keys| erased_serde::deserialize(keys).map(Act::new::<F>),
+            parse_options: |map| erased_serde::deserialize(map).map(FaultSpec::new::<F>),
+            parse_act: |map| erased_serde::deserialize(map).map(Act::new::<F>),
         }
     }
 
-    /// Whether, by default, an injection affects only one of the nodes that the fault's option `nodes` selects.
+    /// Whether each injection by default picks a single node from the candidates in the fault's option `nodes`.
     pub fn chooses_one_node(&self) -> bool {
         !matches!(self.info.node_selection, NodeSelection::FaultDecides(_))
     }
@@ -66,12 +66,12 @@ impl FaultInfo {
                 ValidationError::at(path, format!("`{name}` needs all nodes on this machine"));
             return Err(error.help("leave out this fault, or `cluster.hosts`"));
         }
-        let missing = |fault: &FaultInfo| {
+        let missing_capability = |fault: &FaultInfo| {
             fault.requires.iter().copied().find(|needed| !suite.cluster.supports(*needed))
         };
-        let Some(capability) = missing(self) else { return Ok(()) };
-        let supported = registry::faults().filter(|kind| missing(&kind.info).is_none());
-        let supported = supported.map(|kind| kind.info.name).join(", ");
+        let Some(capability) = missing_capability(self) else { return Ok(()) };
+        let kinds = registry::faults().filter(|kind| missing_capability(&kind.info).is_none());
+        let supported = kinds.map(|kind| kind.info.name).join(", ");
         let message = format!("`{name}` {}", missing_capability_message(suite, capability));
         Err(ValidationError::at(path, message).help(format!("this target supports: {supported}")))
     }
@@ -82,7 +82,7 @@ pub(super) fn serialize<S: Serializer>(
     keys: &dyn erased_serde::Serialize,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    serializer.serialize_newtype_variant("Fault", 0, name, keys)
+    serializer.serialize_newtype_variant("Fault", /* variant index */ 0, name, keys)
 }
 
 /// Reads a fault as an enum variant. `select` picks the parser from its kind: `parse_options` or `parse_act`.
@@ -90,7 +90,7 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>, T>(
     deserializer: D,
     select: fn(&FaultKind) -> Parse<T>,
 ) -> Result<T, D::Error> {
-    deserializer.deserialize_enum("Fault", &[], FaultVisitor(select))
+    deserializer.deserialize_enum("Fault", /* variants */ &[], FaultVisitor(select))
 }
 
 struct FaultVisitor<T>(fn(&FaultKind) -> Parse<T>);

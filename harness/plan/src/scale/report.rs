@@ -1,4 +1,4 @@
-//! Parses the load metrics that the autoscaler needs from a bundled-store node's reply to the Redis command `INFO`.
+//! Parses the load metrics in a reply to `INFO` from a node of schism's own store. The autoscaler decides by them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -117,14 +117,14 @@ mod tests {
     }
 
     #[test]
-    fn counters_that_began_anew_have_no_difference() {
+    fn since_returns_none_after_a_counter_reset() {
         let (before, after) = (histogram("50=2,inf=9"), histogram("50=5,inf=13"));
         assert_eq!(after.since(&before), Some(histogram("50=3,inf=4")));
         assert_eq!(before.since(&after), None);
     }
 
     #[test]
-    fn what_a_member_does_not_say_is_named() {
+    fn errors_name_the_missing_field() {
         let info = "latency_histogram_usec:50=0,inf=0\r\nengine_table_bytes:1\r\nengine_memtable_bytes:1\r\n\
                     catching_up:0\r\nmisplaced_records:2\r\nnodes_down_list:n2,n4\r\nlargest_n:3\r\n";
         let report = LoadReport::parse(info).expect("a report");

@@ -54,10 +54,7 @@ impl Selection {
 
     /// Returns " on NODES", or an empty string if all nodes are selected.
     fn describe_location(&self) -> String {
-        if *self == Selection::default() {
-            String::new()
-        } else {
-            format!(" on {}", self.describe())
-        }
+        let selects_all = *self == Selection::default();
+        if selects_all { String::new() } else { format!(" on {}", self.describe()) }
     }
 }

@@ -1,4 +1,4 @@
-//! Turns the text of a suite into a valid [`Suite`], with its secrets and variables filled in.
+//! Parses the YAML of a test definition into a valid [`Suite`], with its secrets and variables filled in.
 
 use super::validate::validate_with_optional_workloads;
 use super::variables::{self, VariableValues};
@@ -35,17 +35,18 @@ impl Suite {
         values: &VariableValues,
         validate_core: fn(&Suite) -> ValidationResult,
     ) -> Result<Suite, SuiteError> {
-        // A suite refers to secrets by environment variable. `register` makes all output mask their values.
+        // `references` are environment variables with secrets. `register` masks them in output; `resolve` inserts them.
         references::register(Some(name), text);
         let resolved = references::resolve(text, yaml::BYTES_MAX);
         let expanded = &*variables::expand(name, &resolved, &references::resolve_values(values))?;
         if expanded != resolved {
-            references::register(None, expanded);
+            references::register(/* file */ None, expanded); // The variables may have added secrets.
         }
         let mut suite: Suite =
             yaml::parse(expanded).map_err(|error| SuiteError::syntax(name, expanded, &error))?;
-        suite.variables.clear();
-        suite.unset_defaults();
+        suite.variables.clear(); // They are already substituted.
+        suite.unset_defaults(); // A key that is set to its default must behave like an absent key.
+        // `schism up` prints keyspace names with a prefix. Accept `known-failures` entries that were copied from it.
         known_failures::strip_keyspace_prefixes(&mut suite);
         validate_core(&suite)
             .and_then(|()| known_failures::validate(&suite))

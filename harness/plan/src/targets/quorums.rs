@@ -35,7 +35,8 @@ pub struct Quorums {
 }
 
 impl Quorums {
-    /// Returns why R or W cannot be `level` with this many `replicas`. The caller prepends the setting's name.
+    /// Returns why R or W cannot be `level` if each key has `replicas` copies, or `None` if it can. The caller
+    /// completes the message by putting the setting's name in front.
     pub fn unsupported_reason(&self, level: Level, replicas: usize) -> Option<String> {
         let is_known = match &self.levels[..] {
             [] => matches!(level, Level::Count(_)),
@@ -46,6 +47,7 @@ impl Quorums {
                 if self.levels.is_empty() { "numbers" } else { &self.levels.iter().join(", ") };
             return Some(format!("cannot be {level}: the target's `quorums.levels` are {levels}"));
         }
-        level.of(replicas).is_none().then(|| format!("is from 1 to N, which is {replicas}"))
+        let quorum_size = level.of(replicas);
+        quorum_size.is_none().then(|| format!("is from 1 to N, which is {replicas}"))
     }
 }

@@ -1,5 +1,5 @@
-//! Adapts a single server to `crash::Subject`, the interface through which the crate `crash` first records a workload,
-//! and then restarts and checks the server on each crash state (the files that a crash could have left on its disk).
+//! Implements `crash::Subject` for a single server. The crate `crash` first records the server's file operations under
+//! a workload. It then restarts and checks the server on each *crash state*: the files that a crash could have left.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,11 +25,11 @@ use workloads::Datatype;
 
 use super::session::ClientSession;
 
-/// The value of `network_mode` that marks a run directory as a saved crash state. All releases rely on this text.
+/// A saved crash state is marked by this text in `RunInfo::network_mode`. Saved runs contain it, so never change it.
 pub const NETWORK_MODE: &str = "a recorded crash state";
 
-/// Returns why `suite` cannot be tested from one recording, if so. Each crash then needs a *live run*: a normal run in
-/// which the server is really killed.
+/// Returns why the crash states of `suite` cannot be derived from a recording, or `None` if they can. Without a
+/// recording, each crash needs a *live run*: a normal run in which the server is really killed.
 pub fn live_runs_reason(suite: &Suite) -> Option<&'static str> {
     let has_final_reads = suite.workloads.iter().all(|entry| {
         let workload = entry.workload.build();
@@ -50,7 +50,7 @@ pub fn live_runs_reason(suite: &Suite) -> Option<&'static str> {
 pub(super) struct Server {
     pub(super) plan: Arc<Plan>,
     pub(super) cluster: Cluster,
-    pub(super) session: ClientSession,
+    pub(super) session: ClientSession, // The clients, and the history of their operations.
     pub(super) directory: RunDirectory,
     /// If set, replaces the suite's timeouts with a shorter one for the current check.
     pub(super) timeout: Option<Duration>,
@@ -101,8 +101,8 @@ pub(super) fn write_events(path: &Path, events: &[Event]) -> Result<()> {
 impl Subject for ServerSubject {
     fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let recorded = block_on(&self.runtime, self.server.record(options));
-        // A recording that exceeds its size limit makes the server's writes fail. `current_crash_point` then returns
-        // that cause, which is more useful than the error in `recorded`.
+        // If the recording outgrows its size limit, the server's writes fail and `recorded` holds a misleading error.
+        // We call `current_crash_point` only because it then fails with the real cause.
         self.server.mounted_disk().map_or(Ok(0), MountedDisk::current_crash_point)?;
         recorded
     }
@@ -140,6 +140,7 @@ impl Server {
     }
 
     async fn check(&mut self, check: &Check) -> Result<Outcome> {
+        // `check.acknowledged` is the recorded history's file. Its first `check.position` events precede the crash.
         let (path, events) = &mut self.cached_history;
         if *path != check.acknowledged {
             (*path, *events) =
@@ -149,7 +150,7 @@ impl Server {
             (events.len().min(check.position as usize), check.timeout);
         self.session.resume(&events[..self.events_before_crash]);
         let instance = self.cluster.local_instance(&self.session.node)?;
-        instance.reset(&self.directory.path().join(STATE))?;
+        instance.reset(&self.directory.path().join(STATE))?; // Installs the files of the crash state.
         let resumed_len = self.session.events.len();
         if let Some(options) = &check.recorder {
             // The recovery is recorded too. Each file operation is stamped with the history's length at that time.

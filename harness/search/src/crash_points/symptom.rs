@@ -12,7 +12,7 @@ pub(super) const SUMMARY_CHARS: usize = 600;
 /// Returns the symptom of wrong or missing data, if a workload's checker has found any.
 pub(super) fn wrong_data_symptom(findings: &[Finding]) -> Option<Symptom> {
     let invalid: Vec<_> =
-        violations(findings).filter(|finding| !is_server_finding(finding)).cloned().collect();
+        violations(findings).filter(|finding| !is_about_server_process(finding)).cloned().collect();
     let first = invalid.first()?;
     let kinds = batch::anomaly_kinds(&invalid);
     let kind_list = kinds.iter().join(Symptom::SEPARATOR);
@@ -24,13 +24,13 @@ pub(super) fn wrong_data_symptom(findings: &[Finding]) -> Option<Symptom> {
     })
 }
 
-/// Returns the symptom of a server that stayed unavailable, exited or failed an assertion. The checkers allow a server
-/// to refuse corrupted files. They then report no violation, and the kind is `Detected`: it detected the corruption.
+/// Returns the symptom of a server that stayed unavailable, exited or failed an assertion. A server may rightly refuse
+/// to run on corrupted files. The checkers then report no violation, and the symptom's kind is `Detected`.
 pub(super) fn server_failure_symptom(history: &History, findings: &[Finding]) -> Option<Symptom> {
-    let violation = violations(findings).find(|finding| is_server_finding(finding));
+    let violation = violations(findings).find(|finding| is_about_server_process(finding));
     let recovery_error = history.notes_of::<CrashRecovery>().find_map(|note| note.error);
     let summary = recovery_error
-        .or_else(|| history.notes_of().next().map(|crash| describe_crash(&crash)))
+        .or_else(|| history.notes_of::<Crash>().next().map(|crash| describe_crash(&crash)))
         .or_else(|| Some(violation?.summary.clone()))?;
     let kind = if violation.is_some() { SymptomKind::Violation } else { SymptomKind::Detected };
     Some(Symptom { kind, summary, detail: String::new(), is_wrong_data: false })
@@ -51,6 +51,6 @@ fn violations(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
     findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid)
 }
 
-fn is_server_finding(finding: &Finding) -> bool {
+fn is_about_server_process(finding: &Finding) -> bool {
     [Recovery.name(), Crashes.name(), Assertions::default().name()].contains(&&*finding.checker)
 }

@@ -31,32 +31,32 @@ pub(crate) fn marks(arguments: &MarksArguments) -> Result<u8, Failure> {
     if coverage.marks.is_empty() {
         bail_usage!("no run in {} has marks", arguments.directory.display());
     }
-    print_text(&coverage.text()).map(|()| 0)
+    print_text(&coverage.text()).map(|()| /* exit code */ 0)
 }
 
 fn add_runs_below(root: &Path, coverage: &mut Coverage) -> Result<()> {
     if add_if_run(root, coverage)? {
         return Ok(());
     }
-    let skip = |error: &anyhow::Error| print_error(&format!("skipped: {error:#}"));
-    // Only real directories are visited, because links such as `latest` would count a run twice.
+    let warn_skipped = |error: &anyhow::Error| print_error(&format!("skipped: {error:#}"));
+    // Descend only into directories that are not runs themselves. Skip symlinks: `latest` would count a run twice.
     let add_or_descend = |entry: &DirEntry| {
         entry.file_type().is_dir()
-            && matches!(add_if_run(entry.path(), coverage).inspect_err(skip), Ok(false))
+            && matches!(add_if_run(entry.path(), coverage).inspect_err(warn_skipped), Ok(false))
     };
     let walk = WalkDir::new(root).min_depth(1).into_iter().filter_entry(add_or_descend);
-    walk.filter_map(Result::err).for_each(|error| skip(&error.into()));
+    walk.filter_map(Result::err).for_each(|error| warn_skipped(&error.into()));
     Ok(())
 }
 
 /// Adds the marks in `directory`, if it holds a run or the result of `schism explore`. Returns whether it does.
 fn add_if_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
-    let summary = RunDirectory::open(directory)?.summary();
+    let summary_path = RunDirectory::open(directory)?.summary();
     if directory.join(ExplorationState::FILE).is_file() {
         let state = ExplorationState::load(directory, bundled::explore::draw_suite)?;
         coverage.merge(state.results.coverage);
-    } else if summary.is_file() {
-        coverage.merge(Coverage::of(&read_json::<Summary>(&summary)?.marks));
+    } else if summary_path.is_file() {
+        coverage.merge(Coverage::of(&read_json::<Summary>(&summary_path)?.marks));
     } else {
         return Ok(false);
     }

@@ -1,6 +1,6 @@
-//! Generates the YAML of a starter suite for a Docker Compose file: its client, workload and faults. The `Survey` holds
-//! what each service was guessed to be. The `Subject` is what to test: a web application, a known database, a system
-//! whose Compose file brings its own test programs (`OwnTests`), or servers that schism does not recognize.
+//! Generates a starter suite (client, workload and faults) in YAML for a Docker Compose file. A `Survey` holds schism's
+//! guess of what each service is. The `Subject` is what to test: a web application, a known database, a system whose
+//! Compose file brings its own test programs (`OwnTests`), or servers that schism does not recognize.
 
 use std::fmt::Write as _;
 
@@ -20,7 +20,7 @@ const PHASES: &str = "phases: { warm-up: 2s, faults: 30s, recovery: 10s, quiesce
 /// How long each fault lasts when a web application is tested. The next fault is scheduled a second after its end.
 const FAULT_SECONDS: usize = 3;
 
-/// Returns the suite's YAML. `user_client` is the YAML that names a client, which only unknown servers need.
+/// Returns the suite's YAML. `user_client` is the YAML that names a client. Only `UnknownServers` uses it.
 pub(crate) fn suite_yaml(survey: &Survey, subject: &Subject, user_client: &str) -> Result<String> {
     let mut text = cluster_yaml(survey)?;
     let nodes = survey.project.nodes();
@@ -60,6 +60,7 @@ fn write_application(
     application: &Application,
     killable: &[String],
 ) -> Result<()> {
+    // `nodes` serve the HTTP requests, and `back_ends` are the other services, such as databases.
     let Application { nodes, port, paths, back_ends, .. } = application;
     let mut faults = Vec::new();
     for node in back_ends.iter().chain(nodes) {
@@ -141,7 +142,7 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
     let timeouts = match database.target {
         // Startup is slow, because a script that joins a broker to the cluster starts that broker twice.
         "rabbitmq" => "startup: 3m, setup: 3m",
-        // Recovery can be short: without failover it needs no election, and `startup` covers the restart itself.
+        // Without failover there is no election to wait for, so `recovery` is short. Restarts count towards `startup`.
         "postgres" if !database.has_failover => "startup: 2m, setup: 2m, recovery: 40s",
         _ => "startup: 2m, setup: 2m",
     };

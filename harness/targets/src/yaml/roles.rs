@@ -1,5 +1,5 @@
-//! Resolves the *roles* of a YAML target: named groups of nodes, such as routers and shards, that override the target's
-//! keys. Looks up the effective settings (`Description`) of a node, and validates the roles.
+//! Resolves and validates the *roles* of a target (system under test) that is defined in YAML. A role is a named group
+//! of nodes, such as routers or shards. It may override any of the target's settings, which a `Description` holds.
 
 use plan::suite::{ValidationError, ValidationResult, yaml_path};
 use plan::targets::{
@@ -28,8 +28,9 @@ impl YamlTarget {
                 volume: description.volume.clone(),
                 can_replace_program: true,
                 program: description.program.clone(),
-                // A role is *ready-made* if its key `like` names a built-in target for its nodes to run.
+                // With `like: postgres`, for example, a role runs that built-in target. Such a role is *ready-made*.
                 ready_made: role.and_then(|role| role.like.as_ref()).map(|_| ReadyMadeRole {
+                    // Here "role" has another meaning: whether a node is a primary or a replica.
                     can_query_role: description
                         .client
                         .as_ref()
@@ -56,7 +57,7 @@ impl YamlTarget {
         if roles.is_empty() { std::slice::from_ref(&self.description) } else { roles }
     }
 
-    /// Returns one node of each role, or `n1` if there are no roles, for validating templates.
+    /// Returns sample nodes with which to test-expand command templates: one per role, or `n1` if there are no roles.
     pub(super) fn example_nodes(&self) -> impl Iterator<Item = &str> {
         let roles = &self.description.roles;
         let firsts = roles.iter().filter_map(|role| role.nodes.first()).map(String::as_str);
@@ -74,6 +75,7 @@ impl YamlTarget {
         }
         let roles = &self.description.roles;
         for (index, role) in roles.iter().enumerate() {
+            // Keys such as `leader` are allowed only in roles under test, and not in one-off jobs or support services.
             if let Some(key) = role.misplaced_key() {
                 let path = yaml_path!["target", "roles", index, key];
                 let message = "cannot be combined with `job` or `faults: false`";

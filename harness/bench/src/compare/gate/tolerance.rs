@@ -12,10 +12,10 @@ use crate::compare::figure::GeneratorDelay;
 use crate::compare::ratio::quantile;
 use crate::definition::split_period;
 
-/// The most repetitions (rounds) of a benchmark that a regression gate may run on each side.
+/// The maximum number of *rounds* (repetitions of the benchmark) for each of the baseline and the candidate build.
 pub const ROUNDS_MAX: usize = 1000;
-/// If the expected interval only just excludes the tolerance, a real one does so half the time. An interval that is
-/// narrower by this factor does so 80 % of the time.
+/// A safety factor for `rounds_needed`. Measurements are noisy, so the rounds that are just enough on average give a
+/// conclusive result only half the time. Aiming for an interval this much narrower raises that chance to 80 %.
 const POWER_FACTOR: f64 = 1.4;
 
 /// One comma-separated entry of `--tolerance`.
@@ -52,15 +52,14 @@ impl Tolerance {
 
     /// Returns each metric of `step` with its tolerance in percent. An entry such as `p99=20%` overrides a plain `10%`.
     pub(super) fn for_step(tolerances: &[Tolerance], step: &Step) -> Vec<(Metric, f64)> {
+        let latencies = [Percentile::P50, Percentile::P99].map(|it| Metric::Latency(None, it));
         let defaults = match step.asked_per_second {
-            Some(_) => {
-                &[Metric::Latency(None, Percentile::P50), Metric::Latency(None, Percentile::P99)][..]
-            }
+            Some(_fixed_rate) => &latencies[..],
             None => &[Metric::Throughput],
         };
-        let unnamed = tolerances.iter().filter(|entry| entry.metric.is_none());
+        let plain_entries = tolerances.iter().filter(|entry| entry.metric.is_none());
         let unnamed =
-            unnamed.flat_map(|entry| defaults.iter().map(|metric| (*metric, entry.percent)));
+            plain_entries.flat_map(|entry| defaults.iter().map(|metric| (*metric, entry.percent)));
         let named = tolerances.iter().filter_map(|entry| Some((entry.metric?, entry.percent)));
         let mut metrics: Vec<(Metric, f64)> = Vec::new();
         for (metric, percent) in unnamed.chain(named) {
@@ -81,7 +80,8 @@ impl Metric {
     }
 
     /// Returns the metric's value in `step`, or `None` if there are too few samples. Timed-out operations count with
-    /// estimated latencies. An *undelayed* value omits the time by which the load generator itself was late.
+    /// estimated latencies. `GeneratorDelay::Removed` selects the *undelayed* value, which leaves out the time by which
+    /// the load generator itself was late in sending.
     pub(super) fn value(self, step: &Step, delays: GeneratorDelay) -> Option<f64> {
         let is_undelayed = delays == GeneratorDelay::Removed;
         let (measured, undelayed, percentile) = match self {
@@ -107,12 +107,12 @@ impl Metric {
 
     /// `Some(true)` if all of `ratio`'s interval is within the tolerance, `Some(false)` if none of it is, else `None`.
     pub(super) fn is_within(self, ratio: Ratio, percent: f64) -> Option<bool> {
-        let [low, high] = [ratio.low, ratio.high]
-            .map(|end| (end <= self.limit_ratio(percent)) != (self == Metric::Throughput));
-        (low == high).then_some(low)
+        let (limit, is_higher_better) = (self.limit_ratio(percent), self == Metric::Throughput);
+        let is_tolerated = |end: f64| (end <= limit) != is_higher_better;
+        (is_tolerated(ratio.low) == is_tolerated(ratio.high)).then_some(is_tolerated(ratio.low))
     }
 
-    /// Estimates how many rounds would be conclusive, assuming the ratio and variance seen in these `rounds`.
+    /// Estimates how many rounds `is_within` needs to decide, if the ratio and variance stay as in the `rounds` so far.
     pub(super) fn rounds_needed(
         self,
         ratio: Ratio,
@@ -122,9 +122,9 @@ impl Metric {
     ) -> Option<usize> {
         let half_width =
             |rounds: usize| quantile(rounds as f64 - 1.0, confidence) / (rounds as f64).sqrt();
-        let spread = (ratio.high / ratio.value).ln() / half_width(rounds);
-        let margin = (ratio.value / self.limit_ratio(percent)).ln().abs();
-        (rounds + 1..=ROUNDS_MAX).find(|count| spread * half_width(*count) * POWER_FACTOR <= margin)
+        let log_std_dev = (ratio.high / ratio.value).ln() / half_width(rounds);
+        let distance = (ratio.value / self.limit_ratio(percent)).ln().abs();
+        (rounds + 1..=ROUNDS_MAX).find(|n| log_std_dev * half_width(*n) * POWER_FACTOR <= distance)
     }
 }
 

@@ -1,6 +1,7 @@
-//! Uses a built-in scenario as the only fault of a run of `schism explore`, and plans the exploration's first runs.
-//! A *scenario* is a scripted sequence of faults and waits, repeated in rounds. A suite *implies* a scenario if it has
-//! all the faults that the scenario uses. Each run is built by named random *choices*; a *recipe* presets some.
+//! `schism explore` searches for bugs with random variants of a suite. This module gives a variant a built-in
+//! *scenario* (a script of faults and waits, repeated in rounds) as its only fault, and plans the exploration's first
+//! runs. A suite *implies* a scenario if it has all the faults that the scenario uses. `Choices` makes the random
+//! decisions for one variant, each under a name. A `Recipe` fixes some of these decisions in advance.
 
 use std::time::Duration;
 
@@ -15,14 +16,14 @@ use serde_json::json;
 use super::faults::{self, FaultCandidate};
 use super::{Choices, Recipe, SearchSpace, clients, implied, parse_entry};
 
-/// Names the choice of a number n. A node then crashes before its n-th rare file operation, such as a rename.
+/// The name of the choice that picks n, where a node is to crash before its n-th rare file operation, such as a rename.
 const RARE_OPERATION: &str = "rare file operation";
 const RARE_OPERATIONS_MAX: u64 = 12;
-/// The first runs try each n up to this. Replacing a file takes up to five rare operations, and the frequent
-/// operations that precede them may together count as one more.
+/// The first runs try each n up to this, to crash at every step of replacing a file. That takes up to five rare
+/// operations. One more is needed, because a batch of frequent operations, such as appends, also counts as a rare one.
 const INITIAL_RARE_OPERATIONS: u64 = 6;
-/// The key distributions of the first runs on a leaderless target, one per run. None has a single hot key: there a
-/// later write hides the loss of an earlier one, and most bugs of such targets do not need the contention.
+/// The key distributions of the first runs on a leaderless target, one per run. None has a single hot key, because
+/// later writes to it would hide a lost write. Most bugs of such targets show without that contention.
 const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
 /// Returns the scenarios that `suite` can run on `nodes`. An empty `nodes` means all nodes.
@@ -42,21 +43,21 @@ fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     candidates.collect()
 }
 
-/// Adds one of `candidates` to `suite`, and makes the faults phase end when it ends. *Requires* at least one candidate.
+/// Adds one of the scenarios in `candidates` to `suite`. *Requires* at least one candidate.
 pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], choices: &mut Choices) {
     let scenario =
         choices.choose("scenario", candidates.iter().map(|fault| (&fault.label, &fault.spec)));
-    suite.phases.faults = Duration::ZERO;
+    suite.phases.faults = Duration::ZERO; // The phase then lasts as long as the scenario.
     *suite = faults::with_fault(suite, scenario.clone());
 }
 
-/// Returns the scenarios that the user's suite `original` implies, and that can run on `suite`, which derives from it.
+/// Returns the scenarios that the user's suite `original` implies, and that can run on its variant `suite`.
 pub(super) fn implied_by(
     space: &SearchSpace,
     original: &Suite,
     suite: &Suite,
 ) -> Vec<FaultCandidate> {
-    let mut candidates = built_in(suite, &[]);
+    let mut candidates = built_in(suite, /* all nodes */ &[]);
     candidates.retain(|fault| skip_reason(space, original, suite, &fault.spec).is_none());
     candidates
 }
@@ -104,16 +105,16 @@ pub(super) fn add_adapted(
         && !steps.iter().any(ScenarioStep::needs_leader)
         && choices.one_in("aims at the leader", 2)
     {
-        // After this step, the scenario's node `first` is the leader, and `second` is a follower.
+        // This step makes the scenario's selector `first` mean the leader, and `second` a follower.
         steps.insert(0, ScenarioStep::Await(Trigger::Leader));
     }
     let [lasting, overtime] = [lasting, lasting * 2].map(|time| format!("{}ms", time.as_millis()));
     let options = json!({
         "name": label, "steps": steps, "repeat": true,
-        "at": "0s", "lasting": lasting, "overtime": overtime,
+        "at": "0s", "lasting": lasting, "overtime": overtime, // Extra time to finish the first round.
     });
     pin_clients(suite);
-    suite.phases.faults = Duration::ZERO;
+    suite.phases.faults = Duration::ZERO; // The phase then lasts as long as the scenario.
     *suite = faults::with_fault(suite, parse_entry(json!({ "scenario": options })));
 }
 
@@ -129,11 +130,11 @@ fn prefers_rare_operations(step: &ScenarioStep) -> bool {
     crash.is_some_and(|crash| crash.prefer_rare)
 }
 
-/// Keeps clients on every node. They would otherwise leave a deposed leader before it can give a stale answer.
+/// Ties each client to one node. Otherwise clients would leave a deposed leader before it can give a stale answer.
 fn pin_clients(suite: &mut Suite) {
     let mut pinned = suite.clone();
-    for load in pinned.workloads.iter_mut().filter(|load| load.placement == Placement::Any) {
-        load.placement = Placement::PerNode;
+    for workload in pinned.workloads.iter_mut().filter(|it| it.placement == Placement::Any) {
+        workload.placement = Placement::PerNode;
     }
     if validate(&pinned).is_ok() {
         *suite = pinned;
@@ -147,7 +148,7 @@ pub(crate) struct InitialRuns {
     pub(crate) recipes: Vec<Recipe>,
     /// Messages for the user that list the scenarios to be run, and say why the others are skipped.
     pub(crate) messages: Vec<String>,
-    /// The scenarios that the suites imply, and that only their hosts or this machine rule out.
+    /// The implied scenarios that are skipped only because this machine or the suites' remote hosts cannot run them.
     pub(crate) not_checked: Vec<String>,
 }
 

@@ -67,6 +67,7 @@ pub(super) fn sweep(arguments: &DynamoArguments) -> Result<u8, Failure> {
 
 fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let subject = subject(arguments).map_err(Failure::usage)?;
+    // `grid` has the suites to run, one for each configuration. `setup` describes them for the report.
     let (setup, grid) = arguments.table.plan_experiments(&subject).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
     let dir = &runner.output_dir;
@@ -77,10 +78,10 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let verdict = add_cases(reporter, SUITE, &sweep, dir);
     let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, dir).map_err(Failure::harness)?;
     tradeoffs.write(&sweep, &samples, dir).map_err(Failure::harness)?;
-    // The test case `recommendations` is unknown if a measurement that the recommendations need is missing.
+    // Report a test case named `recommendations`. Its verdict is Unknown if a measurement that they need is missing.
     let missing = tradeoffs.gaps();
     let reasons = missing.iter().map(|it| checker::Reason::NotExercised.because(it)).collect_vec();
-    let completeness = Verdict::of(false, &reasons);
+    let completeness = Verdict::of(/* is_violated */ false, &reasons);
     let case = reporter.new_case(SUITE, "recommendations", completeness);
     reporter.add(Run { message: missing.join(" "), ..case });
     let scope = deduplicate(runner.executor.scope());
@@ -109,12 +110,12 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     Ok(SweepSubject::from_target(&name))
 }
 
-/// Lists each checked and unchecked property once instead of per keyspace, by comparing the text before its details.
+/// A `Scope` lists the checked and unchecked properties once per keyspace. This keeps one entry for each property.
 fn deduplicate(mut scope: Scope) -> Scope {
-    let before =
+    let text_before =
         |separator: &str, text: &str| text.split(separator).next().unwrap_or(text).to_owned();
-    scope.checked = scope.checked.iter().map(|item| before(" (", item)).unique().collect();
+    scope.checked = scope.checked.iter().map(|item| text_before(" (", item)).unique().collect();
     scope.not_checked =
-        scope.not_checked.into_iter().unique_by(|item| before(": ", item)).collect();
+        scope.not_checked.into_iter().unique_by(|item| text_before(": ", item)).collect();
     scope
 }

@@ -1,6 +1,6 @@
-//! Handles `schism ctl await`, which waits for an event (a `Trigger`) in a cluster that `schism up` keeps running. Each
-//! call has its own listener, so several can wait at once. A completed wait is recorded as a step of the scenario (the
-//! script for a replay) in `self.round`. *Bindings* say which node a selector such as `leader` currently stands for.
+//! Handles `schism ctl await`, which waits for an event (a `Trigger`) in a cluster that `schism up` keeps running. An
+//! `OpenCall` is one pending command. Once done, it is appended to the *scenario*, a script that replays the session.
+//! `self.round` holds the scenario's state. Its *bindings* map selectors such as `leader` to nodes.
 
 use anyhow::{Result, bail};
 use cluster::Cluster;
@@ -23,11 +23,12 @@ impl LiveScenario {
         call: &mut OpenCall,
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
+        // Reject a role (a named group of nodes) that the suite lacks. The copy keeps the real bindings unchanged.
         if call.step.awaited_role().is_some() {
             let mut bindings = self.round.bindings.clone();
             validate_step(&call.step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
         }
-        // Keep a known leader: after a kill, `await exit leader` must mean the killed node, and not its successor.
+        // Look up the leader only if none is known. After a kill, `await exit leader` must still mean the killed node.
         let must_find_leader = call.step.needs_leader() && self.round.bindings.leaders.is_empty();
         if must_find_leader || *trigger == Trigger::Leader {
             match self.refresh_bindings(call, cx) {
@@ -37,7 +38,8 @@ impl LiveScenario {
         }
         let state = match trigger {
             Trigger::Leader => {
-                call.answer = leader_answer(&self.round.bindings.order[0]); // The leader is first.
+                let leader = &self.round.bindings.order[0]; // `order` lists the nodes, leader first.
+                call.answer = leader_answer(leader);
                 return Ok(CallState::Done);
             }
             Trigger::NewLeader | Trigger::LeaderOf(_) | Trigger::NewLeaderOf(_) => {
@@ -72,13 +74,14 @@ impl LiveScenario {
     ) -> Result<CallState> {
         let bindings = &mut self.round.bindings;
         let wants_new_leader = !matches!(trigger, Trigger::LeaderOf(_));
-        let nodes = trigger.candidates(bindings, &cx.cluster.plan.suite)?;
-        let leader = match call.leader_query.poll(cx.cluster, &nodes) {
+        let candidates = trigger.candidates(bindings, &cx.cluster.plan.suite)?;
+        let leader = match call.leader_query.poll(cx.cluster, &candidates) {
             Ok(leader) => leader,
             Err(reason) if !wants_new_leader => return Ok(CallState::Waiting(reason.to_owned())),
             Err(_) => {
+                // For the message, prefer the former leaders that are in the same group as a candidate.
                 let group = |node: &String| cx.cluster.nodes()[node].probe.node.group();
-                let is_peer = |it: &&String| nodes.iter().any(|node| group(it).contains(node));
+                let is_peer = |old: &&String| candidates.iter().any(|it| group(old).contains(it));
                 let mut former_leaders: Vec<_> =
                     bindings.leaders.iter().filter(is_peer).cloned().collect();
                 if former_leaders.is_empty() {
@@ -106,7 +109,7 @@ impl LiveScenario {
         let suite = &cx.cluster.plan.suite;
         validate_step(step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
         if step.tags().contains(&FaultTag::InterceptsDisk) {
-            self.require_prepared(FaultTag::InterceptsDisk)?;
+            self.require_prepared(FaultTag::InterceptsDisk)?; // Interception must be set up at startup.
         }
         if matches!(trigger, Trigger::Operations { .. }) && suite.workloads.is_empty() {
             bail!(CallError::Refused("only a workload's operations count, and none runs".into()));
