@@ -10,7 +10,7 @@ use run::nemesis::fault::{SCENARIO, kind};
 
 inventory::submit!(BuiltIns(built_ins));
 
-/// Add new faults at the end: `schism explore` draws by position, so another order changes what a seed tests.
+/// All built-in faults. Add new ones last: `schism explore` draws by index, so reordering changes what a seed tests.
 static FAULTS: &[FaultKind] = &[
     kind::<faults::partition::Partition>(),
     kind::<faults::impair::Impair>(),
@@ -50,19 +50,18 @@ static FAULTS: &[FaultKind] = &[
 fn built_ins() -> Registry {
     Registry {
         targets: vec![Arc::new(bundled::BundledStore)],
-        ready_made: targets::YAML_TARGETS,
+        ready_made: targets::YAML_TARGETS, // The built-in targets that are defined in YAML.
         build_target: targets::build,
         faults: FAULTS,
-        bugs: bundled::bugs(),
+        bugs: bundled::bugs(), // The deliberate bugs that a suite can switch on in the bundled store.
         custom_faults: Vec::new(),
     }
 }
 
 /// Lets the suites of this process name `target` in `cluster.target`.
 ///
-/// If a built-in target with a Python or S3 client (such as `mysql` or `minio`) has that name, `target` replaces it.
-///
-/// *Panics* if any other target has that name, or if `target` declares no port.
+/// `target` may take the name of a built-in target with a Python or S3 client (such as `mysql` or `minio`), and then
+/// replaces it. *Panics* if any other target has the same name, or if `target` declares no port.
 ///
 /// ```
 /// use std::sync::Arc;

@@ -58,7 +58,7 @@ impl Stalls {
         let stall = (now - self.last_tick).saturating_sub(TICK);
         self.last_tick = now;
         self.longest = self.longest.max(stall);
-        // A shorter delay is timer imprecision, or CPU contention, which is measured separately for the nodes.
+        // Shorter delays are left out. They come from timer jitter or CPU contention, which is measured elsewhere.
         if stall >= TICK {
             self.total += stall;
         }

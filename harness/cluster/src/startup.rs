@@ -1,6 +1,6 @@
 //! Builds a cluster from a plan: creates the network, asks the target for each node's `Launch` (command, environment
-//! and files), writes those files, and mounts container images. `life_cycle` then starts the processes. *Support* nodes
-//! receive no faults, *spares* join later, and a `NodeProbe` holds a node's addresses and queries its state.
+//! and files), writes those files, and mounts container images. `life_cycle` then starts the processes.
+//! *Support* nodes receive no faults. *Spares* join later. A `NodeProbe` has a node's addresses and queries its state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -88,7 +88,7 @@ impl Cluster {
             let name = probe.node.name.clone();
             let mut node = cluster.prepare_node(probe, launch, directory.node(&name)).await?;
             if node.receives_faults() && !members.contains(&name) {
-                node.member_state = MemberState::Spare(None);
+                node.member_state = MemberState::Spare(/* exit status */ None);
             }
             cluster.nodes.insert(name, node);
         }
@@ -131,23 +131,22 @@ impl Cluster {
         group_result.and(target.setup(suite, SetupScope::Cluster, &nodes).await)
     }
 
-    /// Marks all writes so far as durable, so that no simulated power loss undoes the nodes' initialization. From now
-    /// on, this is repeated whenever a node becomes ready on an erased disk.
+    /// Marks all writes so far as durable, so that no simulated power loss undoes the nodes' initialization.
+    /// `syncs_new_disks` makes a node do the same whenever it has initialized an erased disk.
     pub async fn make_disks_durable(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             node.syncs_new_disks = true;
             node.runner.request::<()>(MachineRequest::Settle)?;
-            // The request above flushes the disk and blocks this thread, so let other tasks run between nodes.
+            // `Settle` flushes the node's disk and blocks this thread, so let other tasks run between nodes.
             tokio::task::yield_now().await;
         }
         Ok(())
     }
 
-    /// Returns the *driver*, the factory for this cluster's clients. The target may build one specially for the
-    /// cluster.
+    /// Returns the *driver*, which creates clients. A target whose clients need a node's files supplies its own.
     pub fn driver(&self) -> Arc<dyn Driver> {
-        let NodeProbe { target, node, .. } =
-            &self.tested_nodes().next().expect("a cluster has nodes").1.probe;
+        let (_, first_node) = self.tested_nodes().next().expect("a cluster has nodes");
+        let NodeProbe { target, node, .. } = &first_node.probe;
         let custom = target.info.client_environment.as_ref().and_then(|it| it.driver(node));
         custom.unwrap_or_else(|| Arc::clone(&target.info.driver))
     }

@@ -106,9 +106,9 @@ pub fn block_on<T>(runtime: &Runtime, future: impl Future<Output = T>) -> T {
     output.expect("the future has completed")
 }
 
-/// Runs `futures` concurrently, and returns their outputs in order. Each wake-up polls all, so keep them few.
+/// Runs `futures` concurrently, and returns their outputs in order. Pass only a few: each wake-up polls all of them.
 pub fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> JoinAll<F> {
-    let mut all = JoinAll { slots: Vec::new(), ends_join: |_| false };
+    let mut all = JoinAll { slots: Vec::new(), stops_early: |_| false };
     for future in futures {
         all.slots.push((Some(Box::pin(future)), None));
     }
@@ -119,7 +119,7 @@ pub fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> JoinAll<F> 
 pub fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
     futures: Vec<F>,
 ) -> impl Future<Output = anyhow::Result<Vec<T>>> {
-    let mut all = JoinAll { ends_join: Result::is_err, ..join_all(futures) };
+    let mut all = JoinAll { stops_early: Result::is_err, ..join_all(futures) };
     poll_fn(move |context| {
         Pin::new(&mut all).poll(context).map(|results| results.into_iter().collect())
     })
@@ -129,7 +129,7 @@ pub fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
 pub struct JoinAll<F: Future> {
     slots: Vec<Slot<F>>,
     /// Whether an output, such as an error, ends the join without waiting for the other futures.
-    ends_join: fn(&F::Output) -> bool,
+    stops_early: fn(&F::Output) -> bool,
 }
 
 /// A future while it is pending, and its output afterwards.
@@ -141,11 +141,11 @@ impl<F: Future> Future for JoinAll<F> {
     type Output = Vec<F::Output>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let (JoinAll { slots, ends_join }, mut is_pending) = (self.get_mut(), false);
+        let (JoinAll { slots, stops_early }, mut is_pending) = (self.get_mut(), false);
         for (future, output) in &mut *slots {
             let Some(running) = future else { continue };
             match running.as_mut().poll(context) {
-                Poll::Ready(ready) if ends_join(&ready) => return Poll::Ready(vec![ready]),
+                Poll::Ready(ready) if stops_early(&ready) => return Poll::Ready(vec![ready]),
                 Poll::Ready(ready) => (*future, *output) = (None, Some(ready)),
                 Poll::Pending => is_pending = true,
             }

@@ -72,11 +72,13 @@ impl Table {
         let columns = self.all_columns(faults)?;
         let mut grid = Grid::default();
         for (row, column) in self.rows.iter().cartesian_product(&columns) {
-            let name = grid.next_cell_name(row.0, column.0);
+            let ((row_name, _), (column_name, _)) = (row, column);
+            let name = grid.next_cell_name(row_name, column_name);
             let cell =
                 add_cell(&mut grid, name, row, column).map_err(|error| self.locate_error(error))?;
-            let predicted_cell =
-                predicted.iter().find(|it| (&it.configuration, &it.fault) == (row.0, column.0));
+            let predicted_cell = predicted
+                .iter()
+                .find(|it| it.configuration == *row_name && it.fault == *column_name);
             cell.predictions = predicted_cell.map_or_default(|cell| cell.predictions.clone());
         }
         Ok(grid)
@@ -100,14 +102,14 @@ impl Table {
                     format!("has {} cells, but the header has {}", line.len(), header.len());
                 return Err(ValidationError::at(yaml_path!["table", number], message));
             }
-            let row = look_up(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
+            let row @ (row_name, _) = look_up(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
             for (index, text) in line.iter().enumerate().skip(1) {
-                let column =
+                let column @ (column_name, _) =
                     look_up(&self.columns, "columns", header[index].as_deref(), [0, index])?;
                 let cell_error = |message: String| {
                     ValidationError::at(yaml_path!["table", number, index], message)
                 };
-                let name = format!("{}-{}", row.0, column.0);
+                let name = format!("{row_name}-{column_name}");
                 if grid.cells.iter().any(|cell| cell.suite.suite == name) {
                     return Err(cell_error(format!("`{name}` appears twice")));
                 }
@@ -115,6 +117,7 @@ impl Table {
                 cell.predictions =
                     self.parse_cell(text.as_deref(), &cell.suite).map_err(cell_error)?;
                 let violated = cell.predictions.iter().find(|prediction| !prediction.holds());
+                // `found_by` names the checker that is expected to fail.
                 cell.suite.found_by = violated.and_then(|it| it.checkers.first().cloned());
             }
         }
@@ -128,7 +131,7 @@ impl Table {
     }
 
     fn all_columns(&self, faults: &FaultSelection) -> Result<IndexMap<String, Column>> {
-        // An error in a target is reported when its suite is validated.
+        // Invalid targets are skipped here. Their errors are reported later, when each cell's suite is validated.
         let targets =
             self.rows.values().filter_map(|row| row.cluster.try_target().ok()).collect_vec();
         let defaults: &[Fault] = if self.columns.is_empty() { &Fault::DEFAULTS } else { &[] };

@@ -58,7 +58,8 @@ pub const YAML_TARGETS: &[ReadyMadeTarget] = &[
     yaml!("couchdb", "Conda: conda install -c conda-forge couchdb"),
 ];
 
-/// Builds a target from a suite's `target` section, `overrides`. If its key `like` names a built-in, that is `base`.
+/// Builds a target from `overrides`, the `target` section of a suite. That section may extend a built-in target by
+/// naming it in its key `like`. `base` is then that built-in target.
 pub fn build(
     overrides: &Description,
     base: Option<&ReadyMadeTarget>,

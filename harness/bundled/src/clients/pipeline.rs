@@ -26,7 +26,7 @@ impl RespMapping for PipelineMapping {
     ) -> Result<Answer, FailedStep> {
         match invocation {
             Invocation { f: Function::ReadReplica, key, .. } => {
-                // Replicas are compared by just one of the keys that a pipeline uses: `a`.
+                // A pipeline uses the keys `{key}/a`, `{key}/b` and so on. Replicas are compared only on the first.
                 let (values, version) = read_replica(connection, &format!("{key}/a")).await?;
                 let value =
                     values.first().map(|bytes| Value::Text(reply_text(&Reply::bulk(bytes))));
@@ -43,7 +43,8 @@ impl RespMapping for PipelineMapping {
                 }
                 let replies = connection.pipeline(&requests).await?;
                 if let Some(Reply::Error(error)) = replies.first() {
-                    // Later commands may have taken effect, so this error must not count as proof that nothing changed.
+                    // Later commands may have taken effect. The prefix keeps the error from counting as a definite
+                    // failure.
                     return Err(RequestError::Refused(format!("first command: {error}")).into());
                 }
                 let successful =

@@ -29,7 +29,7 @@ pub struct ScaleController {
     /// The current members' addresses. Those of former members are dropped, because another cluster may reuse them.
     member_addresses: BTreeSet<Address>,
     options: ConnectOptions,
-    launch_template: YamlTarget,
+    launch_template: YamlTarget, // Gives the command line and the files of a new node.
     /// Turns the members' cumulative counters into rates.
     meter: LoadMeter,
     scaler: Autoscaler,
@@ -75,7 +75,8 @@ impl ScaleController {
         }
     }
 
-    /// Rejects a policy with a node that is named like a member at another address: scaling down could remove that one.
+    /// Fails if the policy and the cluster have different addresses for one node name. The member is then not the
+    /// policy's node, but scaling down would remove it, because it picks nodes by name.
     fn check_names(&self, map: &ClusterMap) -> Result<()> {
         for member in &map.members {
             let configured = self.policy.nodes.get(&member.node);
@@ -110,7 +111,7 @@ impl ScaleController {
         }
     }
 
-    /// Logs when the newest node has joined or failed. Until then, marks in `survey` that a change is in progress.
+    /// Logs when the newest node has joined or failed. Until then, `survey` (the load reports) gets a pending change.
     fn poll_joining(&mut self, map: &ClusterMap, survey: &mut LoadSurvey) -> Result<()> {
         let Some(joining) = &mut self.joining else { return Ok(()) };
         let event = match joining.poll(map)? {
@@ -130,8 +131,8 @@ impl ScaleController {
     fn grow(&mut self, map: &ClusterMap) -> Result<()> {
         let PolicyFile { nodes, directory, .. } = &self.policy;
         let spare = nodes.iter().zip(1..).find(|((node, _), _)| !map.has_member(node));
-        let Some(((node, &client), number)) = spare else { return Ok(()) };
-        match starter::start(&self.launch_template, directory, (node, number, client), map) {
+        let Some(((node, &client), position)) = spare else { return Ok(()) };
+        match starter::start(&self.launch_template, directory, (node, position, client), map) {
             Ok(joining) => {
                 self.joining = Some(joining);
                 self.log.record_event(node, &format!("was started, and joins at {client}"))

@@ -12,7 +12,7 @@ use checker::Verdict;
 use plan::suite::{EmbeddedSuite, Suite};
 use store::Bug;
 
-/// Distance between the seeds of repeated runs, so that they do not overlap with those of other trials.
+/// A trial's runs use `seed`, `seed + SEED_STRIDE` and so on, so that trials with nearby seeds share no run.
 const SEED_STRIDE: u64 = 1_000_000;
 
 #[derive(Clone, Copy, Debug)]
@@ -89,7 +89,7 @@ impl SearchProgress for TrialProgress {
             .then(|| NextRun { seed, directory_name: runs.to_string() })
     }
 
-    fn record(&mut self, _: u64, outcome: &RunOutcome) {
+    fn record(&mut self, _seed: u64, outcome: &RunOutcome) {
         let TrialReport::Missed { runs } = self.report else { return };
         self.took += outcome.took;
         self.operations += outcome.operations;
@@ -111,6 +111,7 @@ impl SearchProgress for TrialProgress {
     }
 }
 
+/// Returns the checker that should detect `bug`. The bug's suite names it in its key `found-by`.
 pub(super) fn expected_checker(bug: Bug) -> String {
     suite_of(bug).found_by.expect("the embedded suite of a bug has `found-by`")
 }

@@ -1,6 +1,7 @@
 //! Runs the target's `after-start` command each time a node starts, and retries it in the background until it succeeds.
 //! Until then, the node's health checks fail.
 
+use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -41,23 +42,23 @@ impl AfterStart {
             Progress { generation, failed_attempts: 0, error: Some("it still runs".to_owned()) };
         let shared = self.clone();
         task.spawn(async move {
-            while !shared.store_result(generation, node.run(&command, node.timeouts.setup()).await)
-            {
+            let timeout = node.timeouts.setup();
+            while shared.store_result(generation, node.run(&command, timeout).await).is_continue() {
                 sleep(RETRY_PAUSE).await;
             }
         });
         task
     }
 
-    /// Stores the result of an attempt. Returns true if retries should stop, after a success or a node restart.
-    fn store_result(&self, generation: u64, result: Result<()>) -> bool {
+    /// Stores the result of an attempt. Returns `Break` if it succeeded, or if the node has restarted meanwhile.
+    fn store_result(&self, generation: u64, result: Result<()>) -> ControlFlow<()> {
         let mut progress = self.progress();
         if progress.generation != generation {
-            return true;
+            return ControlFlow::Break(());
         }
         progress.failed_attempts += u32::from(result.is_err());
         progress.error = result.err().map(|error| secrets::mask(&format!("{error:#}")));
-        progress.error.is_none()
+        if progress.error.is_some() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     }
 
     pub(super) fn failed_attempts(&self) -> u32 {

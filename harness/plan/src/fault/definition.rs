@@ -47,8 +47,8 @@ pub trait Fault: 'static {
         OptionsInfo::default()
     }
 
-    /// Draws the acts for one period of the fault schedule. Returns none if other faults occupy all eligible nodes
-    /// then. In `options`, selectors such as `leader` have already been replaced by node names.
+    /// Draws the acts for one time slot of the fault schedule. Returns none if other faults use all eligible nodes
+    /// during that slot. In `options`, selectors such as `leader` have already been replaced by node names.
     fn draw(
         options: &Self::Options,
         context: &DrawContext<'_>,
@@ -60,12 +60,13 @@ pub trait Fault: 'static {
         Ok(())
     }
 
-    /// Returns the act's summary, nodes and links.
+    /// Returns a summary of the act for reports, and the nodes and network links that it affects.
     fn describe_act(act: &Self::Act) -> ActInfo {
         ActInfo::new(act, act.named_nodes().join(" "))
     }
 
-    /// For a membership change: picks the first of the act's candidate nodes that is eligible now, or says why none is.
+    /// An act that changes the membership lists several candidate nodes, because the members at run time are not known
+    /// in advance. Returns the act for the first candidate that is eligible now, or the reason why none is.
     fn narrow_to_eligible(act: &Self::Act, _now: &MembershipSnapshot) -> Result<Self::Act, String> {
         Ok(act.clone())
     }

@@ -34,14 +34,15 @@ impl Direction {
         }
     }
 
-    /// Keeps only this direction of a two-sided partition, as seen from `node`'s side (default: the smaller side).
+    /// Makes a partition with two sides one-way. "Inbound" and "outbound" refer to the side that contains `node`.
+    /// Without a `node`, they refer to the smaller side, whose nodes have the most blocked links.
     pub(super) fn restrict_partition(self, links: Grudge, node: Option<&str>) -> Grudge {
         let Some(node) = node.or(most_affected_node(&links)).filter(|_| !self.is_both()) else {
             return links;
         };
         let nodes = links.nodes().into_iter().map(str::to_owned);
-        let (peers, selected): (Vec<_>, Vec<_>) =
+        let (other_side, own_side): (Vec<_>, Vec<_>) =
             nodes.partition(|other| links.cuts(node, other) || links.cuts(other, node));
-        self.links_between(&selected, &peers)
+        self.links_between(&own_side, &other_side)
     }
 }

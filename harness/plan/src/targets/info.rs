@@ -25,22 +25,22 @@ pub struct TargetInfo {
     pub ports: Vec<u16>,
     /// The client port in an interactive session (`schism up`), if the database's usual tools expect another one.
     pub interactive_port: Option<u16>,
-    /// The roles of all nodes, in the order in which they start. Empty: the nodes are one unnamed group.
+    /// The named groups of nodes (*roles*), in start order. If this is empty, all nodes form one unnamed group.
     pub groups: Vec<NodeGroup>,
-    /// What the target supports, besides the optional traits it implements. Default: [`Capability::ReplicaReads`].
+    /// The features that faults and workloads may require. By default, the only one is that every node serves reads.
     pub capabilities: Vec<Capability>,
     /// Admin commands by name, for the fault `command`. Each must be safe on any node at any time. Their
     /// words are templates, with variables such as `{{ip}}` and `{{port}}`.
     pub actions: BTreeMap<String, Vec<String>>,
     /// Coverage marks by name: the log patterns or metrics which show that the server ran a code path of interest.
     pub coverage_marks: BTreeMap<String, MarkSource>,
-    /// Whether the suite's `program` selects the server's build, as `bisect` and `compare` need. It
+    /// Whether a suite's key `program` can select another build of the server, as `bisect` and `compare` need. It
     /// replaces the first word of the command, unless [`Launch::program`](super::Launch::program) is set.
     pub can_replace_program: bool,
-    /// Whether an upgrade calls `launch` again with [`NodeContext::program`]. Otherwise it replaces the executable.
+    /// Whether an upgrade builds a new command line with `Target::launch`. If not, only the executable is replaced.
     pub relaunches_on_upgrade: bool,
-    /// Whether the server has no test hooks, so that the sandbox must inject clock and disk faults from outside. If
-    /// false, it must accept `--clock` and `--disk-faults`, and reach its peers at [`Peer::link_address`](super::Peer).
+    /// Whether clock and disk faults must be injected from outside, as for any ordinary server. If false, the server
+    /// must accept `--clock` and `--disk-faults`, and reach its peers at [`Peer::link_address`](super::Peer).
     pub needs_sandbox: bool,
     /// Whether its nodes start and detect failures within a second, and need little CPU for an operation. Sweeps
     /// and explorations then use shorter times and higher rates.
@@ -53,7 +53,7 @@ pub struct TargetInfo {
     pub is_always_caught_up: bool,
     /// The number of replicas of each key, if the suite declares it.
     pub declared_replicas: Option<usize>,
-    /// Set if a node's own copy of a key can be read only while it is partitioned off. It names the request to use.
+    /// Some servers show a node's own copy of a key only while the node is partitioned off. This request then reads it.
     pub isolated_reads: Option<IsolatedRead>,
     /// How the sizes of read and write quorums are set, and what they guarantee.
     pub quorums: Quorums,
@@ -61,9 +61,9 @@ pub struct TargetInfo {
     pub interfaces: Option<Vec<Interface>>,
     /// Limitations that every report on this target lists as "not checked".
     pub unchecked_limitations: Vec<String>,
-    /// If set, a run waits until a node reports `setup_complete`. The text tells the user how to turn that wait off.
+    /// If set, a run waits until a node reports that its setup is complete. The text tells users how to skip the wait.
     pub await_setup_hint: Option<&'static str>,
-    /// Appended to the error for a node that exits at start-up. It tells how to declare a node that is meant to exit.
+    /// Advice for the error about a node that exits at start-up: how to declare it a *job*, which is meant to exit.
     pub job_hint: &'static str,
 }
 
@@ -105,7 +105,7 @@ pub trait ClientEnvironment: Send + Sync {
     /// `schism up` and `schism exec` get them. The known leaders come first in `node.nodes`.
     fn connection_strings(&self, node: &NodeContext) -> Result<BTreeMap<String, String>>;
 
-    /// Returns a replacement for [`TargetInfo::driver`], if clients need files of `node`, the run's first node.
+    /// Returns a replacement for [`TargetInfo::driver`] if clients need a node's files. It gets the run's first node.
     fn driver(&self, _node: &NodeContext) -> Option<Arc<dyn Driver>> {
         None
     }

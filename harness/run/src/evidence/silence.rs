@@ -1,6 +1,6 @@
-//! Decides whether a request that failed at the end of a run shows that its node is *silent*: no longer responding. An
-//! error reply is not silence, because a follower may reject every request. A timeout always is. A lost connection is
-//! silence only if its error is new since the faults, because some clients report a rejection in the same way.
+//! Decides whether a request that failed at the end of a run shows that its node is *silent*: no longer responding.
+//! A timeout is silence. An error reply is not, because a follower may reject every request. Some clients report a
+//! rejection as a lost connection. So a lost connection is silence only if its error did not occur before the faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,7 +23,7 @@ pub(crate) enum RequestFailure {
 
 /// How the nodes responded to a workload earlier in the run.
 pub(crate) struct ResponseBaseline {
-    /// The nodes that completed any operation successfully, or replied to this workload in time before the faults.
+    /// The nodes where any operation succeeded, plus those that replied to this workload in time before the faults.
     answering: BTreeSet<String>,
     /// The nodes that are expected to respond because similar nodes did, even if no client has used them.
     expected_to_answer: BTreeSet<String>,
@@ -50,12 +50,13 @@ impl ResponseBaseline {
     ) -> ResponseBaseline {
         // `asked` is when the harness began to inject a fault, and `begin` is when the fault had taken effect.
         let first_fault = history.faults().iter().filter_map(|it| it.asked.or(it.begin)).min();
-        let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin);
+        let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin); // The warm-up is phase 0.
         let healthy_until = first_fault.or(after_warm_up).unwrap_or(u64::MAX);
         let is_in_time = |operation: &Operation| {
             operation.ended.is_some_and(|end| Duration::from_nanos(end - operation.began) < timeout)
         };
         let (mut answering, mut last_ops) = (BTreeSet::new(), BTreeMap::new());
+        // `is_coordinated` selects ordinary client requests, and leaves out direct reads of a single replica.
         for operation in history.operations().iter().filter(|op| op.is_coordinated()) {
             let Some(node) = &operation.node else { continue };
             let is_before_faults = operation.ended.is_some_and(|end| end <= healthy_until)
@@ -80,8 +81,8 @@ impl ResponseBaseline {
     /// If several of the `client_nodes` have responded and none is a standby, expects all of them to respond.
     pub(crate) fn with_placement(self, client_nodes: &BTreeSet<String>) -> ResponseBaseline {
         let are_alike = !self.has_standby && client_nodes.intersection(&self.answering).count() > 1;
-        let peers = if are_alike { client_nodes.clone() } else { BTreeSet::new() };
-        ResponseBaseline { expected_to_answer: peers, ..self }
+        let expected_to_answer = if are_alike { client_nodes.clone() } else { BTreeSet::new() };
+        ResponseBaseline { expected_to_answer, ..self }
     }
 
     /// Returns `None` if the failed `request` got an error reply, or lost its connection in a way that is not new.
@@ -105,10 +106,10 @@ impl ResponseBaseline {
 }
 
 impl Silence {
-    /// Returns the history event that makes the verdict Unknown, or Invalid for an outage if `must_recover` is set.
+    /// Returns a history event that makes the verdict Unknown. With `must_recover`, an outage makes it Invalid instead.
     pub(crate) fn to_event(&self, must_recover: bool) -> Event {
         if self.is_outage && must_recover {
-            return self.request.to_event(0);
+            return self.request.to_event(/* time */ 0);
         }
         let Unserved { node, operation, error, .. } = &self.request;
         let before = if self.has_answered { "answered earlier in the run, but " } else { "" };
@@ -128,14 +129,14 @@ mod tests {
 
     use super::*;
 
-    /// Returns the name of the event for a final `error` on `node`. `before` is the error and end (ms) of a read on n2.
-    fn note(
-        before: (&str, u64),
+    /// Returns the name of the event for a final `error` on `node`, after a read on n2 has failed with `earlier_error`.
+    fn event(
+        (earlier_error, end_ms): (&str, u64),
         node: &str,
         error: &str,
         failure: RequestFailure,
     ) -> Option<String> {
-        let (earlier_error, end) = (before.0, before.1 * 1_000_000);
+        let end = end_ms * 1_000_000;
         let lines = format!(
             r#"{{"time":0,"process":0,"type":"invoke","f":"read","key":"k:1","node":"n1"}}
             {{"time":1,"process":0,"type":"ok","f":"read","key":"k:1","node":"n1"}}
@@ -168,7 +169,7 @@ mod tests {
             (standby, "n4", "connection refused", RequestFailure::ConnectionLost, None),
             (standby, "n1", "timeout", RequestFailure::TimedOut, gap),
         ] {
-            assert_eq!(note(before, node, error, failure).as_deref(), expected, "{node}: {error}");
+            assert_eq!(event(before, node, error, failure).as_deref(), expected, "{node}: {error}");
         }
     }
 }

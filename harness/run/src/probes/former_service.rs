@@ -1,7 +1,7 @@
 //! Checks at the end of a run that every function (such as `cas`) and every node that worked before the faults works
-//! again. A *probe* is a request that the harness sends for this purpose. Most probes are not recorded in the history,
-//! because they may read writes that the checkers have not seen; only their failures are recorded. A node that refuses
-//! a probe may just be a follower, so a refusal is an outage only if `must_serve` says that the node has to answer.
+//! again. A *probe* is a request that the harness sends for this purpose. Successful probes usually stay out of the
+//! history, because they may read writes that the checkers have not seen. A node that refuses a probe may just be a
+//! follower, so a refusal is an outage only if `must_serve` says that the node has to answer.
 
 use anyhow::Result;
 use checker::{CorruptValues, Reason};
@@ -26,7 +26,7 @@ impl Prober<'_, '_> {
         let keyspace = self.workload.describe().keyspace;
         let config = suite.workloads.iter().find(|config| config.workload.keyspace() == keyspace);
         let Some(config) = config.filter(|_| suite.must_recover) else { return Ok(()) };
-        let (mut unused, _) = self.supervisor.members_by_placement(config);
+        let (mut unused, _off_limits) = self.supervisor.members_by_placement(config);
         unused.retain(|(name, _)| !self.stats.all.was_sent_to(name));
         for node in &unused {
             // Send the first read once without recording it, so that a follower's refusal does not look like an outage.
@@ -41,8 +41,7 @@ impl Prober<'_, '_> {
         Ok(())
     }
 
-    /// Probes each function, and then each node, until a probe fails. `requests` have each succeeded on some node
-    /// already.
+    /// Probes each function, then each node, until a probe fails. Each of `requests` has already succeeded somewhere.
     pub(super) async fn probe_functions_and_nodes(
         &mut self,
         requests: &[ProbeRequest<'_>],
@@ -50,12 +49,12 @@ impl Prober<'_, '_> {
         self.set_recording(false);
         let stats = self.stats.clone();
         let mut requests = requests.to_vec();
-        for (kind, series) in stats.required_kinds() {
-            // These kinds worked before the faults. Probe the single functions (`Named`) among them that have not
-            // recovered.
+        for (kind, outcomes) in stats.required_kinds() {
+            // These kinds of operation worked before the faults. `Named` is one function, such as `cas`.
             if matches!(kind, OperationKind::Named(_)) && self.workload_history.has_faults() {
                 let request = ProbeRequest::Function(kind);
-                if !series.cluster.is_serving && !self.probe(request).await? {
+                let has_recovered = outcomes.cluster.is_serving || self.probe(request).await?;
+                if !has_recovered {
                     return Ok(());
                 }
                 requests.push(request);
@@ -63,7 +62,7 @@ impl Prober<'_, '_> {
         }
         self.probe_partial_outage().await?;
         let suite = &self.run.plan.suite;
-        let all_nodes_serve = suite.cluster.supports(Capability::ReplicaReads);
+        let all_nodes_serve = suite.cluster.supports(Capability::ReplicaReads); // Otherwise only the primary does.
         // Look for nodes that do not answer at all. The closure skips the requests that `probe_each_node` sends below.
         self.probe_silent_nodes(&requests, |this, node, request| {
             all_nodes_serve && this.needs_probe(node, request) && this.must_serve(node, request)
@@ -83,8 +82,8 @@ impl Prober<'_, '_> {
     async fn probe_partial_outage(&mut self) -> Result<()> {
         let Some((outage, failed)) = self.workload_history.partial_outage() else { return Ok(()) };
         let function = OperationKind::Named(failed.f.name().to_owned());
-        let series = self.stats.by_kind.get(&function);
-        if series.is_some_and(OperationSeries::had_errors_before_faults) {
+        let outcomes = self.stats.by_kind.get(&function);
+        if outcomes.is_some_and(OperationSeries::had_errors_before_faults) {
             let subject =
                 format!("whether all of the cluster recovered: {outage}, as some did before");
             return self.run.recorder.record_unchecked(subject);
@@ -113,10 +112,10 @@ impl Prober<'_, '_> {
         }
         members.retain(|(name, _)| !self.silent_nodes.contains(name));
         let served_counts = self.read_concurrently(&members, requests).await?;
-        for (node @ (name, _), served) in members.iter().zip(served_counts) {
+        for (node @ (name, _), served_count) in members.iter().zip(served_counts) {
             let node = std::slice::from_ref(node);
             let mut may_be_follower = false;
-            for &request in &requests[served..] {
+            for &request in &requests[served_count..] {
                 let must_serve = self.must_serve(name, request);
                 if !self.needs_probe(name, request) || may_be_follower && !must_serve {
                     continue;

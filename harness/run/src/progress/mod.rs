@@ -24,7 +24,7 @@ pub struct ProgressDisplay {
 struct State {
     phase: String,
     is_hidden: bool,
-    faults: usize,
+    injected: usize,
     recorder: Option<Recorder>,
     /// When the line was last built, and how many operations had completed by then. The rate is measured from there.
     previous_sample: Option<(Instant, u64)>,
@@ -55,9 +55,9 @@ impl ProgressDisplay {
         self.update(Duration::ZERO);
     }
 
-    /// Counts an injected fault.
+    /// Adds one to the number of injected faults that the line shows.
     pub fn count_fault(&self) {
-        lock(&self.state).faults += 1;
+        lock(&self.state).injected += 1;
     }
 
     /// Sets the recorder of the run's history, which provides the operation counts and is closed if the run is stopped.
@@ -77,13 +77,14 @@ impl ProgressDisplay {
 
     /// Prints a note for the user above the status line.
     pub fn print_note(&self, text: &str) {
-        let text = results::printable::for_log(text, false);
+        let text = results::printable::for_log(text, /* keeps_colours */ false);
         status_line::print_above(&format!("note: {text}"));
     }
 
     pub(crate) fn warn(text: &str) {
         status_line::clear();
-        status_line::print_above(&format!("warning: {}", results::printable::for_log(text, false)));
+        let text = results::printable::for_log(text, /* keeps_colours */ false);
+        status_line::print_above(&format!("warning: {text}"));
     }
 
     /// Hides the status line while another program uses the terminal.
@@ -105,7 +106,7 @@ impl State {
     fn line(&mut self, start: Instant, planned_faults: Option<usize>) -> String {
         let now = Instant::now();
         let counts = self.recorder.as_ref().map_or_default(Recorder::counts);
-        let total = counts.ok + counts.fail + counts.info;
+        let total = counts.ok + counts.fail + counts.info; // `info` counts operations with an unknown outcome.
         let (previous_time, previous_total) = self.previous_sample.unwrap_or((start, 0));
         let seconds = now.duration_since(previous_time).as_secs_f64();
         let rate =
@@ -113,7 +114,7 @@ impl State {
         self.previous_sample = Some((now, total));
         let elapsed = now.duration_since(start).as_secs_f64();
         let faults =
-            planned_faults.map_or_default(|it| format!("  {} of {it} faults", self.faults));
+            planned_faults.map_or_default(|it| format!("  {} of {it} faults", self.injected));
         format!("{elapsed:6.1} s  {:<12} {rate:8.0} ops/s {total:9} operations{faults}", self.phase)
     }
 }

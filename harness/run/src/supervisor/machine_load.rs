@@ -13,7 +13,7 @@ use cluster::starvation::{StallTimer, Starvation};
 use crate::history::recorder::Recorder;
 
 pub(crate) struct MachineLoad {
-    starvation: Starvation,
+    starvation: Starvation, // The content of the `starved` entry.
     longest_stall_watch: StallWatch,
     /// Adds up the time lost to starvation and stalls. `None` until the first sample.
     stall_timer: Option<StallTimer>,
@@ -41,6 +41,7 @@ impl MachineLoad {
         self.starvation.add_sample(now, cpu_waits);
     }
 
+    /// Writes the `starved` entry. `delays` holds the slowest fsync and the slowest heartbeat of a remote host.
     pub(crate) fn record(&mut self, delays: MachineDelays, recorder: &Recorder) -> Result<()> {
         self.is_recorded = true;
         self.starvation.delays = delays;

@@ -29,7 +29,7 @@ impl FollowUp {
     /// Replays `bug`, or shrinks it if it was replayed before. Returns `None` if the exploration was stopped meanwhile;
     /// a resumed exploration then repeats the step.
     pub(super) fn next(bug: &Bug, explorer: &Explorer) -> Option<FollowUp> {
-        let explorer = &explorer.with_options_of(bug);
+        let explorer = &explorer.with_options_of(bug); // The bug may not recur under other command-line options.
         let step = match bug.replays {
             None => replay_bug(bug, explorer),
             Some(replays) if usually_recurs(replays) => shrink_bug(bug, explorer),
@@ -57,7 +57,7 @@ impl FollowUp {
 
 /// Returns the command that reproduces `bug`. Its paths are valid in the current working directory.
 pub(super) fn repro_command(bug: &Bug, explorer: &Explorer) -> String {
-    // Also check `bug.is_shrunk()`, because `schism shrink` may have written the file for another anomaly of the run.
+    // The file alone proves nothing, because `schism shrink` may have written it for another anomaly of the run.
     let directory = explorer.directory.join(&bug.directory);
     let is_shrunk = bug.is_shrunk() && directory.join(SMALLEST_PLAN_FILE).exists();
     let plan = if is_shrunk { SMALLEST_PLAN_FILE } else { "plan.yaml" };
@@ -65,6 +65,7 @@ pub(super) fn repro_command(bug: &Bug, explorer: &Explorer) -> String {
     explorer.with_options_of(bug).command_for("replay", &directory.join(plan)) + times
 }
 
+/// Returns what identifies the bug in other runs: the signature of the first anomaly in the run that found it.
 fn signature(bug: &Bug) -> &Signature {
     &bug.first_run[0].symptom.signature
 }
@@ -78,7 +79,8 @@ fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.directory.join(&bug.directory))?;
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
     // Replay one at a time. Parallel replays would slow the exploration's other runs, which have deadlines.
-    let replay = |_| explorer.run_executor().count_anomaly(&plan, signature(bug), 1, &scratch);
+    let (executor, times) = (explorer.run_executor(), 1);
+    let replay = |_| executor.count_anomaly(&plan, signature(bug), times, &scratch);
     let shown = (0..REPLAYS).map(replay).sum::<Result<usize>>()?;
     Ok(FollowUp::Replayed(Replays { shown, of: REPLAYS }))
 }

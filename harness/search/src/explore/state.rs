@@ -30,8 +30,8 @@ pub struct ExplorationState {
     /// The suites and faults from which runs are generated.
     pub(super) space: SearchSpace,
     #[serde(flatten)]
-    pub(super) numbers: RunNumbers,
-    /// For each coverage mark (such as a log line), the random choices of runs that reached it, including `base`'s.
+    pub(super) numbers: RunNumbers, // The run numbers that are already used.
+    /// The random choices of runs that reached a *coverage mark*, such as a log line. Includes the runs of `base`.
     pub(super) corpus: Corpus,
     /// One ID for each invocation of `schism explore` that `results` covers, so that a merge counts no run twice.
     #[serde(default)]
@@ -93,7 +93,7 @@ impl ExplorationState {
         self.results.errors = 0;
         self.results.undecided.retain(|run| !run.directory.contains(ERROR_PREFIX));
         for bug in self.results.bugs.iter_mut().filter(|bug| bug.replays.is_none()) {
-            bug.smallest = None;
+            bug.smallest = None; // It held the reason why the replay failed.
         }
     }
 
@@ -105,8 +105,9 @@ impl ExplorationState {
         Ok(self.results.write(home)?)
     }
 
-    /// Draws the next run, and returns its number, plan and random choices. The first runs follow the fixed *recipes*
-    /// (lists of choices) of `initial_runs`. Later runs may mutate the recipe of a `parent` run from the corpus.
+    /// Draws the next run, and returns its number, its plan and the random choices behind it. A *recipe* is a list of
+    /// such choices. The first runs follow the fixed recipes of `initial_runs`. Later runs may mutate the recipe of an
+    /// earlier run, the `parent`. `generate` draws a whole suite if the user has named none.
     pub(super) fn generate_run(
         &mut self,
         initial_runs: &InitialRuns,

@@ -18,7 +18,7 @@ use crate::options::{compose, read_suite_text};
 
 /// The target name of schism's own key-value store.
 pub(super) const BUNDLED: &str = "schism";
-/// The keys that a suite for `schism up` may omit. The faults phase lasts a week, so the user ends the session.
+/// Defaults for YAML keys that the suite may omit. The faults phase lasts a week, so it runs until the user quits.
 const DEFAULTS: [(&str, &str); 2] = [
     ("workloads", "[]"),
     ("phases", "{ warm-up: 500ms, faults: 168h, recovery: 1s, quiesce: 30s }"),
@@ -38,10 +38,10 @@ pub(super) fn load_suite(sources: &[String], values: &VariableValues) -> Result<
         _ => combined_suite(sources)?,
     };
     suite.faults.clear();
-    suite.explore_workloads.clear();
-    suite.swarm = false; // It would pick a random subset of the faults.
-    suite.cluster.scale = None;
-    suite.found_by = None; // Without the faults, no checker is expected to fail.
+    suite.explore_workloads.clear(); // Only `schism explore` runs these.
+    suite.swarm = false; // Swarm testing picks a random subset of the faults, and there are none.
+    suite.cluster.scale = None; // Turns autoscaling off.
+    suite.found_by = None; // It names the checker that is expected to fail, and none is without faults.
     "Repeats the steps of a session of `schism up`.".clone_into(&mut suite.about);
     Ok(suite)
 }
@@ -90,7 +90,7 @@ fn combined_suite(names: &[String]) -> Result<Suite> {
     let mut roles = Vec::new();
     suite.cluster.nodes = 0;
     for (index, name) in names.iter().enumerate() {
-        yaml_target::find_role_base(name).map_err(anyhow::Error::msg)?;
+        yaml_target::find_role_base(name).map_err(anyhow::Error::msg)?; // Fails if this target cannot be a role.
         let standalone = target_suite(name)?;
         let first = suite.cluster.nodes + 1;
         suite.cluster.nodes += standalone.cluster.nodes;
@@ -133,9 +133,8 @@ fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
     parse(source, &compose::cluster_yaml(&survey)?)
 }
 
-/// Prefixes the names of all workloads' keys, so that a user's manual write to `cart:1` causes no false anomaly.
-///
-/// This skips custom clients and checkers, and clients that derive table or stream names from the keyspace.
+/// Prefixes the names of all workloads' keys, so that a user's manual write to `cart:1` causes no false anomaly. This
+/// skips custom clients and checkers, and clients that derive table or stream names from the keyspace.
 pub(super) fn prefix_keyspaces(suite: &mut Suite) -> Result<()> {
     use Protocol::{
         Etcd, EtcdSerializable, EtcdTransactions, Redis, RedisCluster, RedisWait, Resp,

@@ -90,13 +90,13 @@ fn support_table() -> String {
             targets.iter().map(|target| if supports(target) { "yes" } else { "no" }.to_owned());
         [label].into_iter().chain(cells).collect_vec()
     };
-    let mut rows =
-        vec![[&[String::new()], &names[..]].concat(), vec!["---".to_owned(); names.len() + 1]];
+    let header = [&[String::new()], &names[..]].concat();
+    let mut rows = vec![header, vec!["---".to_owned(); names.len() + 1]];
     for spec in workloads::registry::all().iter().filter_map(Entry::default_spec) {
         let workload = spec.build();
         let label = format!("workload `{}`", workload.describe().name);
         rows.push(row(label, &|target| {
-            workloads::connector(&*workload, &*target.info.driver, &[]).is_ok()
+            workloads::connector(&*workload, &*target.info.driver, /* nodes */ &[]).is_ok()
         }));
     }
     for fault in registry::faults() {
@@ -105,5 +105,5 @@ fn support_table() -> String {
         }));
     }
     rows.iter_mut().flatten().for_each(|cell| cell.insert_str(0, "| "));
-    results::align_columns("", &rows, 0..0)
+    results::align_columns(/* indent */ "", &rows, /* right-aligned columns */ 0..0)
 }

@@ -28,7 +28,7 @@ use self::subject::QuorumControl;
 pub use self::subject::SweepSubject;
 use super::{Fault, Grid};
 
-/// Default operations per second of each setting on a lightweight target, such as the bundled store.
+/// Default operations per second for each R/W setting on a *lightweight* (fast, cheap) target like the bundled store.
 const LIGHTWEIGHT_RATE: u32 = 100;
 /// Default operations per second of each setting on other (external) targets, which need several times the CPU.
 const EXTERNAL_RATE: u32 = 16;
@@ -37,8 +37,9 @@ const EXTERNAL_TOTAL_RATE_MAX: u32 = 144;
 /// The bundled store hedges a read (sends it to one more replica) after `request timeout / HEDGE_DIVISOR`.
 const HEDGE_DIVISOR: u32 = 100;
 const FAULT_DURATION: Duration = Duration::from_millis(3500);
-/// How long a fault continues after an external target has detected it: by default, and at least.
+/// How long a fault continues by default after an external target has detected it.
 const AFTER_DETECTION: Duration = Duration::from_secs(15);
+/// `--lasting` must exceed the target's failure detection time by at least this.
 const AFTER_DETECTION_MIN: Duration = Duration::from_secs(1);
 const FAULT_DURATION_MAX: Duration = Duration::from_mins(5);
 
@@ -100,7 +101,8 @@ pub struct DynamoTable {
     rate: Option<u32>,
 }
 
-/// The options, resolved for the database under test: how R and W are set on it, and which `quorums` it supports.
+/// The options, together with the database under test (`subject`). `quorum_control` says where its R and W are set: in
+/// keyspaces, in requests or in suite variables. `quorums` says which values they can have.
 struct Experiments<'a> {
     options: &'a DynamoTable,
     subject: &'a SweepSubject,
@@ -124,7 +126,7 @@ impl DynamoTable {
 }
 
 impl Experiments<'_> {
-    /// Whether the suite's keyspaces set the quorums and the conflict policy.
+    /// Whether R, W and the conflict policy are settings of each keyspace, as in the bundled store.
     fn uses_store_keyspaces(&self) -> bool {
         self.quorum_control == QuorumControl::Keyspace
     }

@@ -40,7 +40,7 @@ fn runs_in_python(script: &str) -> bool {
     output.is_ok_and(|output| output.status.success())
 }
 
-/// Whether `target` uses `{{clients}}` outside its `client` key, such as in its health checks or its setup.
+/// Whether `target` uses `{{clients}}` outside its `client` key. The `Debug` text is searched to cover all templates.
 pub(super) fn uses_python_clients(target: &ReadyMadeTarget) -> bool {
     CLIENTS_VARIABLE
         .is_match(&format!("{:?}", Description { client: None, ..target.description() }))
@@ -48,7 +48,7 @@ pub(super) fn uses_python_clients(target: &ReadyMadeTarget) -> bool {
 
 /// Returns the shell-quoted pip package that the target's client needs, or `None` if it is installed.
 pub fn missing_python_package(target: &ReadyMadeTarget) -> Option<&'static str> {
-    missing_package(target, target.name == "mysql")
+    missing_package(target, /* needs_rsa */ target.name == "mysql")
 }
 
 fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static str> {
@@ -65,6 +65,7 @@ fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static
 
 impl YamlTarget {
     pub(super) fn require_client(&self, suite: &Suite) -> ValidationResult {
+        // A workload with operations of its own may also bring a client (`connector`) for them.
         let needs_client = |entry: &Load| {
             entry.workload.build().own_operations().and_then(|own| own.connector(&[])).is_none()
         };
@@ -86,7 +87,7 @@ impl YamlTarget {
         missing_package(registry::find_ready_made(target)?, has_password && !self.runs_mariadb())
     }
 
-    /// Whether an image or a program is named MariaDB. Follows links, because Debian's `mysqld` links to `mariadbd`.
+    /// Whether the server is MariaDB, judged by its image or program. Debian's `mysqld` is a link to `mariadbd`.
     fn runs_mariadb(&self) -> bool {
         self.role_descriptions.iter().chain([&self.description]).any(|target| {
             let path = target.program.as_ref().and_then(|name| find_program(name.as_ref()));
@@ -114,7 +115,7 @@ impl YamlTarget {
         }
     }
 
-    /// Returns the protocol of `node`: that of its role if the role runs a built-in target, or else the target's.
+    /// Returns the client protocol for `node`. A role that runs a built-in target (its *base*) has its own protocol.
     pub(super) fn protocol_of(&self, node: &str) -> &Protocol {
         let role_client = self.description_of(node).client.as_ref();
         role_client.filter(|_| self.role_base(node).is_some()).unwrap_or(&self.client)
@@ -135,7 +136,7 @@ impl YamlTarget {
         let Protocol::Command(argv) = &self.client else { return self.authenticated_client() };
         let directory = node_dir.join(CLIENTS_DIRECTORY).display().to_string();
         let path = |found: &Captures<'_>| match found.get(1) {
-            Some(_) => results::shell_word(&directory),
+            Some(_quote_filter) => results::shell_word(&directory),
             None => directory.clone(),
         };
         let argv = argv.iter().map(|arg| CLIENTS_VARIABLE.replace_all(arg, path).into_owned());

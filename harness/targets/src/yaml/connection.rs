@@ -14,8 +14,8 @@ use super::{TemplateVariables, Templates, YamlTarget};
 type EnvVars = BTreeMap<String, String>;
 
 impl YamlTarget {
-    /// Returns the variables of the target and all its roles. If several define one name, the first wins, and each
-    /// role's is also set with a prefix: `CACHE_URL` for `URL` of `cache`. Addresses keep their order in `variables`.
+    /// Returns the environment variables of the target and all its roles. A name that is defined several times keeps
+    /// its first value. Each role's own value then gets a prefixed name: `URL` of the role `cache` becomes `CACHE_URL`.
     pub(super) fn render_connection(
         &self,
         variables: &TemplateVariables,
@@ -25,35 +25,37 @@ impl YamlTarget {
             Some(index) => roles[index].serves_clients(),
             None => roles.is_empty(),
         };
-        let mut all = self.render_for(&self.description.connection, variables, &serves_clients)?;
+        let mut env = self.render_for(&self.description.connection, variables, &serves_clients)?;
         let mut role_values = Vec::new();
         for (index, role) in roles.iter().enumerate() {
             let prefix = role.name.to_ascii_uppercase().replace('-', "_");
             let mut templates = self.role_descriptions[index].connection.clone();
+            // A role that runs a built-in target (named by its key `like`) also exports its nodes' addresses.
             if role.like.is_some() && is_env_name(&format!("_{prefix}")) {
                 templates.insert(format!("SCHISM_{prefix}_NODES"), "{{addresses}}".to_owned());
             }
             let is_member = |node: &str| role.nodes.iter().any(|name| name == node);
-            let strings =
+            let rendered =
                 self.render_for(&templates, variables, &is_member).map_err(|mut error| {
-                    error.path.splice(1..1, ["roles".into(), index.into()]);
+                    error.path.splice(1..1, ["roles".into(), index.into()]); // `target.roles[index].connection`
                     error
                 })?;
             role_values
-                .extend(strings.into_iter().map(|(name, value)| (prefix.clone(), name, value)));
+                .extend(rendered.into_iter().map(|(name, value)| (prefix.clone(), name, value)));
         }
         let definition_counts =
-            all.keys().chain(role_values.iter().map(|(_, name, _)| name)).cloned().counts();
+            env.keys().chain(role_values.iter().map(|(_, name, _)| name)).cloned().counts();
         for (prefix, name, value) in role_values {
             if definition_counts[&name] > 1 {
-                all.insert(format!("{prefix}_{name}"), value.clone());
+                env.insert(format!("{prefix}_{name}"), value.clone());
             }
-            all.entry(name).or_insert(value);
+            env.entry(name).or_insert(value);
         }
-        Ok(all)
+        Ok(env)
     }
 
-    /// Renders `templates` with the addresses of the nodes that `is_member` selects. No nodes give no variables.
+    /// Renders `templates` for the nodes that `is_member` selects, in their order in `variables`. `{{ip}}` and
+    /// `{{port}}` are those of the first node. The result is empty if no node is selected.
     fn render_for(
         &self,
         templates: &EnvVars,

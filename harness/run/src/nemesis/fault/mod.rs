@@ -1,8 +1,7 @@
 //! The interface between the scheduler and an active fault.
 //!
 //! Each *act* (planned injection of a fault) gets its own [`Nemesis`], which injects it, heals it and records
-//! *evidence*: measurements that show that it took effect. These are taken outside the node, except for counts of disk
-//! operations.
+//! *evidence*: measurements that show that it took effect. Only disk operations are counted inside the node.
 
 mod evidence;
 mod links;
@@ -21,8 +20,8 @@ use plan::scenario::Scenario;
 
 /// One injection of a fault while it is applied to a cluster, like Jepsen's `Nemesis`.
 ///
-/// *Order of calls*: `inject`, any number of `poll`, `heal`, more `poll` after [`Healed::StillRunning`], and perhaps
-/// `measure`. A repeated action belongs in `poll` and must stop at `heal`, after which other faults may use the nodes.
+/// The scheduler calls `inject`, then `poll` repeatedly, then `heal`, whose result [`Healed`] says what follows. A
+/// fault that repeats an action does so in `poll`. It must stop at `heal`, because other faults may then use its nodes.
 #[async_trait]
 pub trait Nemesis: Send + 'static {
     /// Applies the fault to the cluster.
@@ -64,7 +63,8 @@ pub enum FaultProgress {
     Complete,
 }
 
-/// Returns the registry entry of `F`. The nemesis is boxed twice, because the entry returns it as a `Box<dyn Any>`.
+/// Returns the registry entry of the fault `F`. The registry's crate does not know the trait `Nemesis`.
+/// So the `Box<dyn Nemesis>` is wrapped in a `Box<dyn Any>`, which `nemesis_of` unwraps.
 pub const fn kind<F: Fault<Nemesis: Nemesis>>() -> FaultKind {
     FaultKind::new::<F>(|act| {
         let data = act.data::<F>().expect("the act was looked up by its kind");
@@ -75,7 +75,7 @@ pub const fn kind<F: Fault<Nemesis: Nemesis>>() -> FaultKind {
 /// The registry entry for scenarios (scripted sequences of faults). They have no nemesis: the scheduler runs the steps.
 pub const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 
-/// Returns the nemesis that carries out `act`. *Requires* that it is no scenario.
+/// Returns the nemesis for `act`, which must not be a scenario. Disk faults get a wrapper that verifies their effect.
 pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
     let kind = registry::find_fault(act.kind()).expect("every act is of a registered kind");
     let nemesis = *(kind.nemesis)(act).downcast().expect("the kind is from `kind`");

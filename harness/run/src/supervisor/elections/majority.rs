@@ -19,24 +19,24 @@ pub(super) fn connected_majority(
         return None;
     }
     let members: Vec<_> = cluster.probes().into_keys().collect();
-    let faulted_nodes = scheduler.reserved_nodes();
+    let faulted_nodes = scheduler.reserved_nodes(); // For example, killed or paused nodes.
     let mut running = members.clone();
     running.retain(|node| cluster.is_running(node) && !faulted_nodes.contains(node));
     let (voters, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| group.contains(it));
     let links = &*cluster.links();
     let mut side = majority_side(&voters, &running, |from, to| links.connects(from, to))?;
-    // An election may depend on nodes of another role, such as a lock service, so all of those must be reachable.
+    // An election may depend on nodes outside the group, such as a lock service, so all of those must be reachable.
     let can_elect = others.iter().all(|node| side.contains(node))
         && scheduler.restarting_nodes().all(|node| !side.contains(&node));
     side.retain(|node| group.contains(node));
     can_elect.then_some(side)
 }
 
-/// Whether an act (one injection of a fault) only stops nodes, or splits the network into sides. Kills, pauses and
-/// power losses have the tag `SharesNodes`. A partition with the tag `NeedsNamespaces` blocks only some ports.
+/// Whether `act` (one injection of a fault) only stops nodes, or splits the network into fully separate sides.
 fn is_clean_outage(act: &Act) -> bool {
-    act.has_tag(FaultTag::SharesNodes)
-        || act.sides().is_some() && !act.has_tag(FaultTag::NeedsNamespaces)
+    let stops_nodes = act.has_tag(FaultTag::SharesNodes); // Kills, pauses and power losses have this tag.
+    let blocks_only_some_ports = act.has_tag(FaultTag::NeedsNamespaces);
+    stops_nodes || (act.sides().is_some() && !blocks_only_some_ports)
 }
 
 /// Returns the `running` nodes that all reach each other and no other node, if they include a majority of `voters`.

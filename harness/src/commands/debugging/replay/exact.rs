@@ -38,9 +38,10 @@ pub(super) fn replay_exactly(
 ) -> Result<u8, Failure> {
     let recording = Recording::open(original).map_err(Failure::usage)?;
     recording.check_qemu().map_err(Failure::usage)?;
-    let stop = arguments.gdb.then(|| recording.stop_point(arguments.at, arguments.node.as_deref()));
-    let stop = stop.transpose().map_err(Failure::usage)?;
-    // The recorded plan may name files of the original machine. A bundle (an archive of a run) has a portable plan.
+    let find_stop = || recording.stop_point(arguments.at, arguments.node.as_deref());
+    let gdb_stop = arguments.gdb.then(find_stop).transpose().map_err(Failure::usage)?;
+    // The recorded plan may name files that exist only on the original machine. If the run was unpacked from a *bundle*
+    // (an archive for sharing a run), fall back to the bundle's portable copy of the plan.
     let run = RunDirectory::open(original).map_err(Failure::usage)?;
     let plan = match read_plan(recording.plan().map_err(Failure::usage)?) {
         Err(_) if Bundle::root_of(&run).is_some() => read_plan(&Bundle::plan_of(&run)),
@@ -50,10 +51,10 @@ pub(super) fn replay_exactly(
     let directory = create_run_dir(&plan, &runs.join("exact"), reporter)?;
     let source = shell_word(recording.run());
     let options = runs_flag(runs) + &checkers.flags();
-    let repro_command = format!("{} replay --exact {source}{options}", program_name());
-    print_run_header(&plan, &directory, &repro_command);
-    let outcome = batch::recording::replay(&recording, &directory, stop, &Terminal);
-    let code = check_run(&plan, &directory, &outcome, &repro_command, checkers, None);
+    let repro = format!("{} replay --exact {source}{options}", program_name());
+    print_run_header(&plan, &directory, &repro);
+    let outcome = batch::recording::replay(&recording, &directory, gdb_stop, &Terminal);
+    let code = check_run(&plan, &directory, &outcome, &repro, checkers, /* progress */ None);
     reporter.add_run(directory.path(), &original.to_string_lossy());
     code
 }

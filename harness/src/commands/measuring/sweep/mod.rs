@@ -68,7 +68,7 @@ pub(crate) struct SweepArguments {
     #[command(flatten)]
     runner: RunnerOptions,
     #[command(flatten)]
-    axes: Axes,
+    axes: Axes, // Options such as `--r 1,2`. Each combination of their values is one configuration.
     #[command(flatten)]
     result: ResultOptions,
     #[command(subcommand)]
@@ -136,11 +136,11 @@ fn run_cells(
     let name = arguments.file.as_ref().map_or_default(|file| file.display().to_string());
     let verdict = add_cases(reporter, &name, &sweep, &runner.output_dir);
     if sweep.runs > 0 {
-        let checked_scope = runner.executor.scope();
-        let policies = grid.describe_policies();
+        let checked_scope = runner.executor.scope(); // What the runs did and did not check.
+        let policies = grid.describe_policies(); // A sentence that names the conflict-resolution policies.
         let render = |style: Style| match policies.as_str() {
             "" => sweep.text(style),
-            policies => format!("{}\n{}", sweep.text(style), style.wrap("", policies)),
+            policies => format!("{}\n{}", sweep.text(style), style.wrap(/* indent */ "", policies)),
         };
         reporter.add_summary_case(&name, &render(Style::PLAIN), &checked_scope);
         sweep.write_with(&runner.output_dir, &policies, &samples).map_err(Failure::harness)?;
@@ -150,7 +150,7 @@ fn run_cells(
     final_exit_code(verdict, result)
 }
 
-/// Adds a test case for each cell to the command's result, and returns the worst verdict.
+/// Reports each cell as one test case (as in JUnit output), and returns the worst verdict.
 fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, output_dir: &Path) -> Verdict {
     let mut all_gaps = Vec::new();
     for cell in &sweep.cells {

@@ -11,9 +11,9 @@ use store_cli::OutputGuard;
 
 const FILE_NAME_BYTES_MAX: usize = 100;
 
-/// Writes `history` to the file `path` if it has one key, else each key to a file in the directory `path`.
+/// Writes one file for each key into the directory `path`. With only one key, `path` may name the file itself.
 pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Result<()> {
-    let keys = history.ledger().keys();
+    let keys = history.ledger().keys(); // The empty key stands for operations that have no key.
     let name = path.display();
     let is_directory = keys.len() > 1 || path.is_dir();
     ensure!(
