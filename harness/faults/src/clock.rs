@@ -1,9 +1,9 @@
 //! The `clock` fault: skews the wall clock of a node. The skew persists if the node is killed and restarted.
 //!
-//! As *evidence* that the skew took effect, the harness repeatedly asks the node for its time. One reading could miss
-//! the skew: a drift is small at first, a strobe (a clock that flips back and forth) may be right at that moment, and
-//! the node may be down. Only the bundled store reports its time, so for other servers the harness counts their reads
-//! of the skewed clock. The skews of overlapping faults add up, and each fault's evidence covers only its own skew.
+//! The fault records *evidence* that the skew took effect. It asks the bundled store (schism's own database) for its
+//! time repeatedly, because one reading could miss the skew: a drift is small at first, a strobe (a clock that flips
+//! back and forth) may be correct just then, and the node may be down. Other servers do not report their time, so the
+//! fault counts how often they read the skewed clock.
 
 use std::time::Instant;
 
@@ -87,7 +87,8 @@ impl Fault for Clock {
         Ok(())
     }
 
-    /// Skips nodes that an overlapping fault skews. If either fault targets the leader, that could be any node.
+    /// Avoids nodes that another clock fault skews at the same time. A fault aimed at the leader could hit any node, so
+    /// it conflicts with every overlapping clock fault.
     fn draw(spec: &ClockSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let candidates = &cx.suite.nodes_or_all(&spec.nodes);
         let is_skewed = |node: &String| {
@@ -149,6 +150,7 @@ impl Clock {
         self.pending_reading = None;
         // The node may be killed or paused. A later reading will succeed.
         let Ok(Ok(all_skews)) = task_result else { return Ok(()) };
+        // The skews of overlapping faults add up, so subtract the others.
         let measured = cx.cluster.clock(&self.act.node)?.isolate_skew(&all_skews, slot)?;
         let is_first = cx.evidence.notes().is_empty();
         cx.evidence

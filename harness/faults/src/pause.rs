@@ -1,6 +1,6 @@
 //! The `pause` fault: stops nodes with SIGSTOP, and resumes them with SIGCONT.
 //!
-//! The evidence is the state of every thread as the kernel reports it, in which `T` means stopped.
+//! As *evidence* that the pause took effect, it records each thread's state in the kernel, where `T` means stopped.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use sandbox::process::StateEvidence;
 
 use super::prelude::*;
 
-/// Pauses the nodes with these names. The same list is the fault's *act*, its entry in the plan.
+/// Pauses the nodes with these names. A plan stores each pause (an `Act`) as this list of names.
 pub struct Pause(Vec<String>);
 
 impl Fault for Pause {
@@ -21,7 +21,7 @@ impl Fault for Pause {
         about: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
-        // No other planned fault may use the paused nodes, except for the steps of a scenario (a scripted sequence).
+        // `ReservesNodes` keeps other faults off the paused nodes. `SharesNodes` lifts that within a scripted scenario.
         tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes, FaultTag::CausesTimeouts],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("pause", 2, "every: 700ms, lasting: 1200ms")],
@@ -33,8 +33,8 @@ impl Fault for Pause {
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {
-        // In an *outage*, some nodes miss writes that the others accept, so pausing all nodes is not one. `schism
-        // explore` begins with an outage, so that its next fault hits nodes that are still fetching the missed writes.
+        // An *outage* makes some nodes miss writes that the others accept, which is not so if all nodes are paused.
+        // `schism explore` uses outages to time its next fault while those nodes fetch the missed writes.
         OptionsInfo { is_outage: spec.at_once != AtOnce::All, ..OptionsInfo::default() }
     }
 

@@ -67,7 +67,7 @@ pub fn require_secrets(suite: &Suite) -> Result<()> {
     Ok(())
 }
 
-/// Never masks the names of a suite and its nodes, even if one equals a secret, because results are looked up by them.
+/// Keeps the names of a suite and its nodes visible even if one equals a secret, because results are looked up by name.
 pub(super) fn exempt_names_from_masking(suite: &Suite) {
     for name in suite.node_names().iter().chain(&suite.support_node_names()).chain([&suite.suite]) {
         secrets::add_public_name(name);

@@ -1,7 +1,7 @@
 //! The queue of a run's pending steps, ordered by time: phase changes, and the start and end of each fault.
 //!
-//! A fault with `after-operations` is queued at its latest start time, and moved earlier once clients have invoked
-//! enough operations. If a fault starts late, its end is postponed so that it lasts at least half as long as planned.
+//! A suite can start a fault after a number of client operations (`after-operations`). Such a fault is queued at the
+//! latest time at which it may start, and is moved earlier once the clients reach that number.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -22,7 +22,7 @@ pub enum TimelineStep {
     Begin(u64),
 }
 
-/// The phases in which clients work.
+/// The phases of a run, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     /// Clients run, and no fault has begun yet.
@@ -31,7 +31,7 @@ pub enum Phase {
     Faults,
     /// All faults are healed, and clients go on.
     Recovery,
-    /// Clients stop. Histories call this phase `quiesce`.
+    /// Clients stop, and the cluster gets time to converge. Histories call this phase `quiesce`.
     Over,
 }
 
@@ -84,13 +84,9 @@ impl Timeline {
             steps.insert((at, TimelineStep::Begin(fault)));
             steps.insert((planned.end(), TimelineStep::End(fault)));
             ends.insert(fault, (planned.end(), lasting));
-            let count = planned.after_operations;
-            waiting.extend(count.map(|operations| WaitingFault {
-                operations,
-                fault,
-                latest_start: at,
-                lasting,
-            }));
+            if let Some(operations) = planned.after_operations {
+                waiting.push(WaitingFault { operations, fault, latest_start: at, lasting });
+            }
         }
         let faults_phase = phases.warm_up..phases.warm_up + phases.faults;
         Timeline { steps, waiting, ends, faults_phase }
@@ -106,7 +102,8 @@ impl Timeline {
         self.steps.first().map(|(_, step)| *step)
     }
 
-    /// Removes and returns the next step. If it starts a fault late at `now`, the fault's end may be postponed.
+    /// Removes and returns the next step. If it starts a fault late, the fault's end is postponed so that it lasts at
+    /// least half as long as planned, but never beyond the faults phase.
     pub fn pop_step(&mut self, now: Duration) -> Option<TimelineStep> {
         let (_, step) = self.steps.pop_first()?;
         if let TimelineStep::Begin(fault) = step {
@@ -130,7 +127,7 @@ impl Timeline {
         !self.waiting.is_empty()
     }
 
-    /// Reports that clients have invoked `operations` operations, and moves the faults that waited for them to `now`.
+    /// Takes the number of `operations` invoked so far, and reschedules the faults that waited for it to start `now`.
     pub fn observe_operation_count(&mut self, operations: u64, now: Duration) {
         if now < self.faults_phase.start {
             return;

@@ -36,17 +36,17 @@ pub(crate) fn create_run_dir(
     Ok(directory)
 }
 
-/// Runs the plan and checks its history. With `is_recorded`, the cluster runs in QEMU for a later exact replay.
+/// Runs the plan and checks its history. With `record_in_vm`, the cluster runs in QEMU for a later exact replay.
 pub(crate) fn execute_run(
     plan: &Plan,
     directory: &RunDirectory,
     network_mode: NetworkMode,
-    is_recorded: bool,
+    record_in_vm: bool,
     repro: &str,
     checkers: CheckerOptions,
 ) -> Result<u8, Failure> {
     print_run_header(plan, directory, repro);
-    if !is_recorded {
+    if !record_in_vm {
         let work = |pipeline: &Pipeline<'_>| pipeline.execute(network_mode);
         return with_pipeline(plan, directory, repro, checkers, work);
     }
@@ -93,8 +93,8 @@ fn with_pipeline(
     work(&pipeline).map(exit_code).map_err(Failure::harness)
 }
 
-/// Returns the run's exit code, given its verdict's `code`. It is 0 if the suite lists every failure as known, or if
-/// `schism up` only ran a user's command and that succeeded. It is 2 if the run is undecided or was interrupted.
+/// Overrides the exit `code` of a run's verdict by its `status`. `Known` means that the suite expects all its failures.
+/// `Passed` means that `schism up` ran only a user's command, which succeeded. `CutShort` means it was interrupted.
 pub(crate) fn adjust_exit_code(code: u8, status: Option<Status>) -> u8 {
     match status {
         Some(Status::Known | Status::Passed) => exit_code(Verdict::Valid),

@@ -1,7 +1,7 @@
 //! Reports results to GitHub Actions, if this process runs there: annotations, and the job summary.
 //!
-//! Annotations go to standard error, which GitHub also reads, so that standard output is the same as outside CI. A
-//! child process of a batch reports nothing, because its parent does. A failure to report never changes the exit code.
+//! Annotations go to standard error, which GitHub also reads, so that standard output is the same as outside CI. If
+//! runs execute in child processes, only the parent reports. A failure to report never changes the exit code.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -35,7 +35,8 @@ pub(crate) fn publish_result(report: &Report) {
 pub(crate) fn publish_run(report: &Report, markdown: &str) {
     if is_active() {
         let failed = report.runs.iter().filter(|run| !run.status.is_success());
-        annotate(failed.map(Run::annotation).chain(report.scope_annotations()));
+        let caveats = report.scope_annotations(); // What was not checked, and which known failures occurred.
+        annotate(failed.map(Run::annotation).chain(caveats));
         add_to_summary(markdown, &report.headline());
     }
 }

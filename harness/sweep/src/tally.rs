@@ -15,7 +15,7 @@ use results::sweep::{self, Expected, PropertyVerdict, Samples};
 use super::grid::Cell;
 use super::theory;
 
-/// These checkers report whether a keyspace was tested enough, and not a property of the database.
+/// These checkers test the run, not the database: did enough operations succeed, and did the faults take effect?
 const PRECONDITIONS: [&str; 2] = ["activity", PropertyVerdict::EVIDENCE];
 /// The checker that reports nodes that exited unexpectedly, which is a violation in every configuration.
 const CRASHES: &str = "crashes";
@@ -51,8 +51,8 @@ impl<'c> CellTally<'c> {
         self.runs.len() as u64
     }
 
-    /// Returns the worst verdict of `checkers` over all runs, on `keyspace` or, for `None`, on all keyspaces. A run
-    /// with the verdict unknown is ignored, unless a bug in the server may have caused that verdict.
+    /// Returns the worst verdict of `checkers` on `keyspace` over all runs. `None` means all keyspaces. A run with the
+    /// verdict unknown is ignored, unless a bug in the server may have caused that verdict.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
         let is_counted = |run: &&CellRun| {
             let mut reasons = run.checker_findings(keyspace, checkers).flat_map(|it| &it.undecided);
@@ -63,8 +63,8 @@ impl<'c> CellTally<'c> {
         Verdict::worst(counted.map(|run| run.verdict(keyspace, checkers)))
     }
 
-    /// Reports on `keyspace`, whose operations `samples` measured. Paths are relative to `output_dir`. *Requires* a
-    /// run.
+    /// Builds the report for `keyspace`. `samples` holds the latencies and outcomes of its operations. Links to runs
+    /// are relative to `output_dir`. *Requires* at least one run.
     pub(super) fn summarize(
         &self,
         keyspace: &str,
@@ -103,8 +103,8 @@ impl<'c> CellTally<'c> {
         }
     }
 
-    /// Describes a run for a progress line. Weak configurations are expected to show anomalies, so a run is called
-    /// invalid only if it violates a property that was expected to hold.
+    /// Describes a run for a progress line. Some configurations, such as small quorums, are expected to show anomalies.
+    /// So a run is called invalid only if it violates a property that its configuration should guarantee.
     pub(super) fn describe(&self, outcome: &RunOutcome) -> String {
         let violated = outcome.findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
         let (unexpected, allowed): (Vec<_>, Vec<_>) = violated.partition(|finding| {

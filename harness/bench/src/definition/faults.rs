@@ -1,7 +1,7 @@
-//! Fits faults into a benchmark's single *step*: an unmeasured warm-up, then a measured time at one request rate.
+//! Schedules the faults of a benchmark. It has one *step*: an unmeasured warm-up, then a measured time at a fixed rate.
 //!
-//! If the benchmark file has `phases`, they divide the measured time. So `phases.warm-up` is not the step's warm-up,
-//! but a measured period before the faults. Without `phases`, faults may happen at any point of the measured time.
+//! The benchmark file's `phases` divide the measured time into a baseline, the faults and a recovery. The file calls
+//! the baseline `phases.warm-up`, although it is measured. Without `phases`, faults may span all of the measured time.
 
 use std::time::Duration;
 

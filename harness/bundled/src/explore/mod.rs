@@ -1,5 +1,5 @@
-//! Generates a random suite for the bundled store, for `schism explore`: a cluster, its quorums, workloads and faults.
-//! It combines only faults and properties under which a correct store passes, so that every violation is a bug.
+//! Generates random test suites with which `schism explore` tests the bundled store, schism's Dynamo-style database. A
+//! suite gets only faults and checks that a correct store passes, so that every violation is a bug.
 
 mod conditions;
 #[cfg(test)]
@@ -36,8 +36,8 @@ struct Quorums {
     overlap: bool,
 }
 
-/// Generates a suite within the user's limits, `space`. `choices` is the random source, which records each choice
-/// under a name: `one_of` and `choose` pick an item, and `one_in(name, n)` is true with probability 1/n.
+/// Generates a suite. `space` holds the user's limits; its empty lists allow anything. `choices` is the random source,
+/// and records each choice under a name. `one_of` and `choose` pick an item; `one_in(name, n)` has probability 1/n.
 pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
     let counts = if space.nodes.is_empty() { &NODE_COUNTS } else { &space.nodes[..] };
     let members = *choices.one_of("nodes", counts);
@@ -72,8 +72,8 @@ pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
     suite
 }
 
-/// Puts one replica in each of three data centres, and destroys one. The largest, `east`, is spared, because a majority
-/// of the members must survive to agree on removing the lost ones.
+/// Puts one replica in each of three data centres, and destroys `west` or `north`. The largest, `east`, must survive,
+/// because removing the lost members takes a majority of all members.
 fn with_lost_datacentre(mut suite: Suite, choices: &mut Choices) -> Suite {
     let names = suite.node_names();
     let [east, west, north] =
@@ -88,8 +88,8 @@ fn with_lost_datacentre(mut suite: Suite, choices: &mut Choices) -> Suite {
     faults::with_fault(&suite, parse_entry(json!({ "lose-datacentre": loss })))
 }
 
-/// Adds a power loss in which one node loses acknowledged writes that another replica keeps. A read quorum may then
-/// miss them, so the only workload is a set, which is checked for lost writes and convergence, but not stale reads.
+/// Adds a power loss in which one node loses acknowledged writes, while another replica keeps them. Reads may then be
+/// stale even in a correct store. So the only workload is a set, checked just for lost writes and convergence.
 fn add_unsynced_power_loss(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     let Quorums { n, r, w, .. } = quorums;
     let keyspace = json!({ "policy": "siblings", "n": n, "r": r, "w": w });
@@ -115,8 +115,8 @@ fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     (suite.cluster.hint_bytes, suite.cluster.hint_age) = choices.choose("limit of hints", limits);
 }
 
-/// Adds a *scenario* (a scripted sequence of faults), a *chain* (overlapping faults around one node, the victim), or
-/// independent faults. The last two may also get background *conditions*, such as clock skew or slow links.
+/// Adds faults in one of three ways: as a *scenario* (a scripted sequence), as a *chain* (overlapping faults around one
+/// victim node), or independently. Unless it is a scenario, it may add *conditions* such as clock skew or slow links.
 fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices: &mut Choices) {
     let without_faults = suite.clone();
     let is_allowed =

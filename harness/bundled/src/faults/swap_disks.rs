@@ -4,8 +4,8 @@
 //! store that notices refuses to start, its operator swaps the disks back, and nothing is lost. A store that starts
 //! anyway answers for keys that its disk never held. The disks then stay swapped, and the checkers look for lost data.
 //!
-//! The fault first waits up to 3 s for both nodes to answer, so that each has written its name to its directory. This
-//! blocks the fault scheduler, so another fault that is planned for that time may end up too short to take effect.
+//! The fault first waits up to 3 s for both nodes to answer, which shows that each has written its name to its disk.
+//! The fault scheduler is blocked meanwhile, so another fault planned for that time may start too late to take effect.
 
 use std::collections::BTreeMap;
 
@@ -81,8 +81,8 @@ impl SwapDisks {
 #[async_trait]
 impl Nemesis for SwapDisks {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        // A node that is still starting may not have written its name to an empty disk. The other
-        // node would claim that disk, and the first could never start on it again.
+        // A node that is still starting may not have written its name to its disk yet. After a swap, the other node
+        // would write its own name there, and the rightful owner could never start on that disk again.
         if let Some(node) = cx.cluster.wait_for_starts(&self.nodes).await? {
             cx.evidence.note("not swapped", format!("{node} did not answer"));
             return Ok(());

@@ -1,10 +1,8 @@
 //! Options, validation and planning for the faults that change the cluster's membership, such as `join` and `remove`.
 //!
-//! The plan lists candidate nodes in random order, and the run picks the first eligible one when the fault begins. A
-//! member is destroyed only if a majority remains, and replaced only if each data centre keeps its replica count. A
-//! *spare* is a node outside the cluster. It joins with its configured or last weight (its share of the hash ring). If
-//! another fault targets a node that has become a spare, it hits an available member instead, or has no effect. In
-//! suites with data centres, keys without a keyspace use `QUORUM`, so that a second data centre can join.
+//! The plan lists candidate nodes in random order. When the fault begins, the run picks the first eligible one. A
+//! member may be destroyed only if a majority remains. It may be replaced only if each data centre keeps its number of
+//! replicas. A *spare* is a node that is not a member now, and so can join.
 
 use plan::configuration::Configuration;
 use plan::suite::yaml_path;
@@ -49,6 +47,7 @@ pub(crate) fn require_spare(suite: &Suite, path: &[PathSegment]) -> ValidationRe
 /// Rejects a keyspace in which one member may hold all copies of an acknowledged write: losing it would lose the write.
 pub(crate) fn require_two_copies(suite: &Suite) -> ValidationResult {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
+    // Only a target with `Capability::Placement` tells which nodes hold the copies of a key.
     let is_unsafe = |keyspace: &&String| {
         suite.cluster.supports(Capability::Placement)
             && members.chunks(1).any(|node| configuration.may_hold_all_copies(keyspace, node))
@@ -63,8 +62,8 @@ pub(crate) fn overlaps_membership_change(cx: &DrawContext<'_>) -> bool {
     cx.planned.iter().any(|other| other.act.changes_members() && cx.may_overlap(other))
 }
 
-/// Plans one change, unless it would overlap another. `build_act` gets the candidates (`selected_nodes`, or all nodes
-/// if that is empty) in random order, and returns the *act*: the injection as the plan stores it.
+/// Plans one membership change, unless it would overlap another. The candidates are `selected_nodes`, or all nodes if
+/// that is empty. `build_act` gets them in random order, and returns the *act*: the injection as the plan stores it.
 pub(crate) fn draw_change<A>(
     selected_nodes: &[String],
     cx: &DrawContext<'_>,

@@ -1,7 +1,7 @@
 //! Plans faults whose nodes depend on which node is the leader.
 //!
-//! The leader is unknown when a plan is made, so such a fault is drawn with some node as a placeholder for the leader.
-//! At injection time, the placeholder and the real leader are swapped in the *act* (the planned injection).
+//! The leader is unknown when a plan is made, so the fault is planned with an arbitrary node as a *placeholder* for it.
+//! At injection time, the placeholder and the real leader trade places in the planned injection (the `Act`).
 
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
@@ -20,14 +20,14 @@ pub struct ResolvedSpec {
     pub spec: FaultSpec,
     /// Whether its nodes depend on which node is the leader.
     pub follows_leader: bool,
-    /// The placeholder for the leader. If it is `None` despite `follows_leader`, the most affected node is used.
+    /// The placeholder, if one is chosen yet. Otherwise `Act::most_affected_node` chooses it once the fault is planned.
     pub(crate) leader_placeholder: Option<String>,
     /// The role (node group) in a selector such as `leader:shard1`.
     pub role: Option<String>,
 }
 
 impl ResolvedSpec {
-    /// Resolves the selectors of `entry`, at the YAML `path`. Without `rng`, the first member is the placeholder.
+    /// Resolves the selectors of `entry`, at the YAML `path`. The placeholder is random with `rng`, or else the first.
     pub fn new(
         entry: &FaultSpec,
         suite: &Suite,
@@ -35,6 +35,8 @@ impl ResolvedSpec {
         path: &[PathSegment],
     ) -> ValidationResult<ResolvedSpec> {
         let selectors = entry.all_selectors();
+        // `bindings.bind` replaces selectors with names. `bindings.order` lists the leader candidates; its first one
+        // leads.
         let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
         if select_fixed_nodes(&selectors) {
             let spec = bindings.bind(entry, suite, path)?;
@@ -49,7 +51,7 @@ impl ResolvedSpec {
                 .try_for_each(|text| validate_selector(text, key, &bindings, suite, path))?;
         }
         if entry.targets_leader_and_others() {
-            // Replace `nodes: leader` with all candidates, so that the fault is drawn as for random nodes.
+            // Plan the fault as if any candidate could be hit. The node that it affects most will be the placeholder.
             let (_, nodes) = spec.selectors_mut().swap_remove(0);
             *nodes = bindings.order;
             return Ok(ResolvedSpec { spec, follows_leader: true, leader_placeholder: None, role });
@@ -93,7 +95,7 @@ fn validate_selector(
 }
 
 impl FaultSpec {
-    /// Whether the only selector is `leader` and the fault may hit further nodes, as in a partition around the leader.
+    /// Whether the fault selects only `leader`, but may affect other nodes too, as a partition around the leader does.
     pub fn targets_leader_and_others(&self) -> bool {
         let CommonOptions { nodes, at_once, .. } = self.common();
         let [selector] = &nodes[..] else { return false };

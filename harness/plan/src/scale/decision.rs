@@ -4,7 +4,7 @@
 //!
 //! - a *gauge* (a load metric with its thresholds) has been beyond a threshold at every poll for `policy.lasting`,
 //! - the cooldown (`policy.pause`) has passed since the last change was decided or seen in progress,
-//! - all members answer, and none is down or has yet to finish the last change,
+//! - all members are up, answer, and have finished the last change,
 //! - after a removal, the remaining members could hold all replicas, and would not exceed a threshold for growing.
 //!
 //! The last rule keeps a steady load from making the cluster grow and shrink in turns.
@@ -69,7 +69,7 @@ impl Autoscaler {
         Autoscaler { policy, high_since: None, low_since: None, last_change: None }
     }
 
-    /// Decides on an observation. *Requires* that observations arrive in the order of their times.
+    /// Decides on one poll's `observation`: the load, or why it is unavailable. *Requires* observations in time order.
     pub fn decide(&mut self, observation: &Observation) -> Decision {
         let decision = match &observation.load {
             Ok(load) => self.evaluate(observation.at, load),
@@ -139,7 +139,7 @@ impl Autoscaler {
         (!left.is_zero()).then_some(left)
     }
 
-    /// Returns a message suffix if the threshold has not yet been crossed for as long as the policy requires.
+    /// Returns a text such as ", for 2 s of 5 s" if the threshold was crossed `since` too recently to act on it.
     fn describe_wait(&self, now: Duration, since: Duration) -> Option<String> {
         let (elapsed, required) = (now.saturating_sub(since), self.policy.lasting);
         let (seconds, required_seconds) = (elapsed.as_secs_f64().floor(), required.as_secs_f64());

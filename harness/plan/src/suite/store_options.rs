@@ -103,7 +103,7 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
         ));
     }
     if **target == Description::like(BUNDLED_STORE_NAME) {
-        cluster.target = None;
+        cluster.target = None; // Nothing else was customized, and the bundled store is the default target.
     }
     options.move_into(cluster).map_err(|field| {
         let key = field.replace('_', "-");
@@ -113,13 +113,14 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
     })
 }
 
-/// Rejects a store option `cluster.KEY` in the suite `text` if it has no effect. `cluster` is parsed from `text`.
+/// Rejects an option `cluster.KEY` in the suite `text` if the target ignores it, or if the other form overrides it.
 pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> ValidationResult {
     let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
     let error = keys.find_map(|key| {
         let path = yaml_path!["cluster", key.as_str()];
-        locate(text, path)?;
+        locate(text, path)?; // Skip the options that `text` does not set.
+        // Only the bundled store has `Placement`. `spares` also applies to other targets whose members can change.
         let needed = if key == "spares" { Capability::Membership } else { Capability::Placement };
         let reason = if target.supports(needed) {
             path_as_written(text, path)
@@ -135,8 +136,8 @@ pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> ValidationRe
 /// Returns a suite as YAML. If its target is not the store, omits the store's keys, which would be rejected on reading.
 pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
     let text = references::to_yaml(suite)?;
-    // Only the bundled store has this capability.
-    if suite.cluster.supports(Capability::Placement) {
+    let is_bundled_store = suite.cluster.supports(Capability::Placement);
+    if is_bundled_store {
         return Ok(text);
     }
     let mut document: serde_yaml::Value = serde_yaml::from_str(&text)?;

@@ -28,7 +28,7 @@ pub struct NodeContext {
     pub nodes: Vec<Peer>,
     /// The nodes that get no faults: helper services, and one-off jobs.
     pub support_nodes: Vec<Peer>,
-    /// The build of the server that an upgrade starts in place of the usual one.
+    /// The server executable to start in place of the usual one, after a fault has upgraded the node.
     pub program: Option<String>,
     /// The node's directory within the run's output directory. Unlike `directory`, it is always on this machine.
     pub local_directory: PathBuf,
@@ -80,6 +80,7 @@ impl NodeContext {
             "{} exports a variable that is not NAME=value, with letters, digits and `_` in NAME",
             self.name
         );
+        // Note that the run's files may now hold this secret, so that they are searched for it before they are shared.
         results::artifact::record_token(self.run_directory(), name)?;
         workloads::exported::set(name, value);
         Ok(())
@@ -105,7 +106,7 @@ pub struct Peer {
     pub name: String,
     /// Where it listens for clients. Its other ports are on the same IP address.
     pub address: SocketAddr,
-    /// The address at which a server that runs without namespaces must reach this peer. It may be a proxy for faults.
+    /// Where to reach this peer if nodes have no network namespaces. It may be a proxy that injects network faults.
     pub link_address: SocketAddr,
     /// Whether it is a *spare*: a node that is not a member at first, and stays stopped until it joins.
     pub is_spare: bool,
@@ -120,8 +121,8 @@ pub struct Launch {
     pub environment: BTreeMap<String, String>,
     /// Files to write into [`NodeContext::directory`] before the first start, by name.
     pub files: BTreeMap<String, String>,
-    /// The server's executable, if `command` starts it through a shell. The harness cannot replace it there, so the
-    /// target must apply [the suite's `program`](crate::suite::ClusterSpec::program) itself.
+    /// The server's executable, set only if `command` starts it through a shell. The harness cannot substitute another
+    /// build inside a script, so the target must honour [`ClusterSpec::program`](crate::suite::ClusterSpec::program).
     pub program: Option<String>,
     /// A command that prints the server's version, for reports.
     pub version: Vec<String>,
@@ -155,8 +156,8 @@ pub struct Launch {
     pub restarts_max: u32,
     /// How long the process must have run before the test begins.
     pub min_uptime: Duration,
-    /// Whether the node might be an undeclared one-off job, because nothing marks it as a server. Exit code 0 is then
-    /// reported as a configuration error, unless the node always restarts.
+    /// Whether nothing shows that the node is a server, so that it may be a one-off job that the user did not declare.
+    /// If it then exits with 0 and is not set to always restart, the harness reports a configuration error.
     pub may_be_job: bool,
     /// Whether the node runs test commands against the other nodes, instead of a server.
     pub is_workload: bool,

@@ -1,5 +1,5 @@
 //! Renders the Jinja templates, such as `{{ip}}`, in the commands and files of a *target* (a database under test) for
-//! one node. A *role* is a named group of nodes. With `like: etcd`, for example, it forms a separate cluster.
+//! one node. A *role* (`NodeGroup`) is a named group of nodes that run the same program.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -54,7 +54,7 @@ pub struct TemplateNode {
     pub node: String,
     /// The node's address.
     pub ip: IpAddr,
-    /// The node's addresses. They are set only for the members of a running bundled store that a new node joins.
+    /// Set only when a new node joins a running bundled store, to tell it where this member listens.
     #[serde(flatten)]
     pub addresses: Option<Addresses>,
 }
@@ -75,9 +75,6 @@ impl From<&NodeContext> for TemplateVariables {
             ip: peer.address.ip(),
             addresses: None,
         };
-        let peers = |is_spare: bool| {
-            node.nodes.iter().filter(move |peer| peer.is_spare == is_spare).map(member)
-        };
         let mut all = node.nodes.iter().chain(&node.support_nodes);
         TemplateVariables {
             node: node.name.clone(),
@@ -86,8 +83,8 @@ impl From<&NodeContext> for TemplateVariables {
             port: node.address.port(),
             home: node.directory.clone(),
             data: node.data.clone(),
-            members: peers(false).collect(),
-            spares: peers(true).collect(),
+            members: node.nodes.iter().filter(|peer| !peer.is_spare).map(member).collect(),
+            spares: node.nodes.iter().filter(|peer| peer.is_spare).map(member).collect(),
             support_nodes: node.support_nodes.iter().map(member).collect(),
             datacentres: node.datacentres.clone(),
         }
@@ -101,7 +98,7 @@ pub struct Templates {
 }
 
 impl TemplateVariables {
-    /// Adds a dummy member for each node of `groups`, so that validation also accepts names other than `n1`, `n2`, ….
+    /// Adds each node of `groups` as a dummy member, so that templates can refer to it during validation.
     #[must_use]
     pub fn with_nodes_of(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         for node in groups.iter().flat_map(|group| &group.nodes) {
@@ -110,7 +107,8 @@ impl TemplateVariables {
         self
     }
 
-    /// If some role forms a separate cluster (`ready_made`), removes the other clusters' nodes and recomputes `number`.
+    /// A role may run a built-in target, such as etcd, as a separate cluster; its `ready_made` is then set. In that
+    /// case, this keeps only the nodes of this node's own cluster, and recomputes `number` among them.
     #[must_use]
     pub fn scoped_to_own_cluster(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         let group_of = |node: &str| groups.iter().find(|group| group.contains(node));

@@ -27,8 +27,10 @@ pub(crate) struct AbandonState(Vec<Arc<WorkloadState>>);
 
 #[derive(Default)]
 struct WorkloadState {
+    /// Whether random updates are abandoned now. This is true only during the faults phase.
     is_active: AtomicBool,
-    /// The latency of the last successful update, or zero. It omits updates chosen for abandoning: only fast ones end.
+    /// The latency of the last successful update, or zero before the first. Updates chosen for abandoning are not
+    /// measured: only the fast ones among them complete, which would bias the value.
     latency_nanos: AtomicU64,
     has_abandoned: AtomicBool,
 }
@@ -40,7 +42,7 @@ pub(crate) struct Abandoner {
 }
 
 enum AbandonPolicy {
-    /// `abandons_next` is drawn one update ahead, so that the worker can first open a connection that it can abandon.
+    /// `abandons_next` is decided one update ahead, because the worker may need a special connection for abandoning.
     Random { probability: f64, abandons_next: bool },
     /// For each remaining operation of the worker's script (a fixed list of operations), whether it is abandoned.
     Scripted(VecDeque<bool>),
@@ -69,7 +71,6 @@ impl AbandonState {
         Some(Abandoner { workload: Arc::clone(&self.0[client.workload]), policy, rng })
     }
 
-    /// Starts or stops abandoning random updates.
     pub(crate) fn set_active(&self, is_active: bool) {
         for workload in &self.0 {
             workload.is_active.store(is_active, Relaxed);

@@ -4,12 +4,12 @@
 //! connect -> wait until an operation is due -> record invoke -> send … reply -> record completion
 //! ```
 //!
-//! As in Jepsen's interpreter, a worker appears in the history as a sequence of *processes*. An operation that ended as
-//! `info` (outcome unknown) may still be running, and a process does one at a time. So the worker then continues as
-//! process `process + workers`. Process numbers are thus unique, and `process % workers` is the worker.
+//! As in Jepsen, the history attributes each operation to a *process*, which has at most one operation in flight. An
+//! operation that ends as `info` (outcome unknown) may still be running, so the worker continues as a new process,
+//! `process + workers`. Process numbers are thus unique, and `process % workers` is the worker.
 //!
-//! The generator stays locked while an event is recorded, so it sees events in the same order as the history file. Its
-//! lock is always taken before the recorder's.
+//! The generator, which produces the operations, observes every event. It stays locked while an event is recorded, so
+//! that it sees the same order as the history file. Its lock is always taken before the recorder's.
 
 use std::sync::{Arc, Mutex};
 
@@ -51,8 +51,8 @@ impl Worker {
         let Worker { number, workers, mut slot, generator, recorder, mut pacing, mut stop } = self;
         let mut process = number;
         while !is_stopped(&stop) {
-            // A worker may abandon an update on purpose, by closing the connection before the reply. If that takes a
-            // new client, the worker becomes a new process, because session guarantees do not carry over.
+            // A suite may ask workers to abandon updates by closing the connection before the reply. That can require a
+            // new connection, which is a new session, so the worker continues as a new process.
             if slot.disconnect_before_abandoned_update() {
                 process += workers;
             }
@@ -71,7 +71,7 @@ impl Worker {
             let next = if client.is_read_only() { Generator::next_read } else { Generator::next };
             let Some(invocation) = next(&mut **lock(&generator), number) else { break };
             let mut event = invoke_event(process, node, &invocation);
-            event.waited = due.map_or(0, |due| due.elapsed().as_nanos() as u64);
+            event.waited = due.map_or(0, |due| due.elapsed().as_nanos() as u64); // How late it starts.
             record(&recorder, &generator, &mut event)?;
             apply_completion(&mut event, slot.invoke(&invocation).await?);
             record(&recorder, &generator, &mut event)?;

@@ -1,4 +1,4 @@
-//! *Binds* a planned fault to actual nodes when it is injected. The plan cannot know the leader or the members by then.
+//! *Binds* a planned fault to actual nodes at injection time, since a plan cannot predict the leader or the members.
 //!
 //! An *entry* is an item of the suite's `faults`, and an *act* is one injection drawn from it at random, such as "kill
 //! n2". Faults drawn from one entry for the same time are *siblings*. A *spare* is a node that is not a member now.
@@ -23,7 +23,7 @@ use super::recording::fault_record;
 /// How long to wait for the first reply to a leader query, before the fault is put off until the next poll.
 const FIRST_ANSWER_WAIT: Duration = Duration::from_millis(10);
 
-/// The leader that sibling faults target. It is looked up only once, because the first sibling may depose it.
+/// The leader that sibling faults target. It is looked up only once, because the first sibling may cause an election.
 #[derive(Default)]
 pub(super) struct LeaderBinding {
     query: LeaderQuery,
@@ -33,7 +33,7 @@ pub(super) struct LeaderBinding {
 }
 
 impl FaultScheduler {
-    /// Returns the acts of `fault` on actual nodes, or why it must wait. A grown cluster may need several acts.
+    /// Returns the acts of `fault` on actual nodes (several if nodes have joined), or an error that says why to wait.
     pub(super) async fn bind_to_nodes(
         &mut self,
         cluster: &mut Cluster,
@@ -53,7 +53,7 @@ impl FaultScheduler {
         }
         // Forget the leader: if the membership change has to wait, another node may lead by then.
         self.leader_bindings.remove(&(fault.spec, fault.at));
-        // The act's `subjects` are candidates, best first. Try their groups (nodes with one role) in that order.
+        // `subjects` lists the nodes that could join or leave, best first. Try their node groups in that order.
         let mut groups = cluster.groups.to_vec();
         let rank = |group: &NodeGroup| first.subjects.iter().position(|node| group.contains(node));
         groups.retain(|group| group.has_membership_commands && rank(group).is_some());
@@ -72,7 +72,8 @@ impl FaultScheduler {
         Err(anyhow!(refusal))
     }
 
-    /// Draws the entry of `fault` again if nodes have joined or left, and returns this sibling's share of the new acts.
+    /// If nodes have joined or left, draws new acts from the entry of `fault` and divides them among the siblings.
+    /// Returns the share of `fault`, or `None` if its planned act still applies.
     fn redraw(
         &mut self,
         cluster: &Cluster,
@@ -92,7 +93,7 @@ impl FaultScheduler {
             let mut rng = Seed(*seed).stream(&format!("redraw/{}", fault.fault));
             let mut bindings =
                 NodeBindings::new(shuffled(&members, &mut rng), &entry.all_selectors(), suite);
-            bindings.order.sort_by_key(|node| node != leader);
+            bindings.order.sort_by_key(|node| node != leader); // The selector `leader` takes the first node.
             let spec = bindings.bind(entry, suite, &[]);
             let spec = spec.and_then(|spec| spec.validate(suite, &[]).map(|()| spec));
             let window =
@@ -140,7 +141,7 @@ impl FaultScheduler {
     async fn find_leader(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Result<String> {
         let key = (fault.spec, fault.at);
         let mut nodes = fault.leader_candidates(&cluster.plan.suite, &[])?;
-        // The plan names a placeholder node as the leader. If several groups have a leader, prefer that node's group.
+        // `fault.leader` is the plan's placeholder for the leader. If several groups have a leader, prefer its group.
         nodes.sort_by_key(|node| fault.leader.as_ref() != Some(node));
         let is_first_attempt = !self.leader_bindings.contains_key(&key);
         let LeaderBinding { query, leader, .. } = self.leader_bindings.entry(key).or_default();

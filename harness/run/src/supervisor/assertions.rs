@@ -1,5 +1,6 @@
-//! Records the assertions that nodes and clients have reported through the SDK of the Antithesis test platform. Those
-//! about coverage, such as `sometimes`, become *marks*: named hit counts that show what the run has reached.
+//! Records the assertions that nodes and clients report through the SDK of the Antithesis test platform. An `always`
+//! assertion must hold whenever it is evaluated. A coverage assertion, such as `sometimes`, only shows that the run
+//! reached some state. Each coverage assertion becomes a *mark*: a named hit count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,8 +38,9 @@ pub(crate) fn record(
 
 /// Returns a *gap* (a record of something that the run did not test) for assertions that were never evaluated.
 ///
-/// The verdict is Unknown unless clients evaluate all their `always` assertions, and each node at least one of its own.
-/// A server declares assertions for all of its code, which no single run reaches, so the rest are only listed.
+/// The verdict is Unknown if a client has an `always` assertion that was never evaluated. A server has assertions in
+/// code that no single run reaches, so one evaluated assertion per node suffices. The other unevaluated assertions go
+/// into a `Gap::scope`, which is reported but does not change the verdict.
 fn unevaluated_gaps(
     nodes: &BTreeMap<String, Assertions>,
     clients: &[Assertions],

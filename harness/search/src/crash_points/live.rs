@@ -1,8 +1,8 @@
 //! Tests crash points on a live cluster. A crash point is the moment before one of a node's file operations. A first
 //! run counts these operations. Each point then gets one run per crash state (disk content that the crash can leave).
 //!
-//! Threads interleave differently in every run, so a point is identified as the n-th operation of one *shape*: the kind
-//! of operation and its path, with `*` for numbers and random names. A point that no run reaches does not pass.
+//! Threads interleave differently in every run, so a point is identified as the n-th operation of one *shape*. A shape
+//! is an operation's kind and path, with `*` for numbers and random names. A point that is never reached is not a pass.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,12 +41,12 @@ pub struct CrashPointEnumeration {
 /// The result for one crash point, taken from its last run.
 pub struct CrashTrial {
     shape: String,
-    /// The history's record of the injected crash. Its evidence includes the number of possible crash states.
+    /// The history's record of the injected crash. Its `evidence` map has the number of possible crash states.
     pub fault: FaultWindow,
     /// The result of the run.
     pub outcome: RunOutcome,
     not_checked: Vec<String>,
-    /// The failures that the suite lists as known, summed over all runs of this point.
+    /// The failures that the suite lists as known bugs, which do not fail the test, over all runs of this point.
     known_failures: Option<KnownOutcome>,
     /// How many crash states of the point were tried.
     pub states_tried: usize,
@@ -85,7 +85,7 @@ impl CrashPointEnumeration {
         let (has_failed, total) = (Cell::new(false), points.len());
         status_line::print_above(&format!("seed {}: trying {total} more crash points", plan.seed));
         self.executor.for_each_with_status(
-            (2..).zip(points).take_while(|_| !has_failed.get()),
+            (2..).zip(points).take_while(|_| !has_failed.get()), // The first run had the number 1.
             |&(number, point)| self.try_point(plan, number, Some(point)),
             |_, trial| {
                 results.trials.push(trial);
@@ -101,7 +101,8 @@ impl CrashPointEnumeration {
         )
     }
 
-    /// Runs each crash state of `point` (n, shape) until one is not valid. `None` is the run that counts operations.
+    /// Runs each crash state of `point` until one is not valid. `point` is the n-th operation of a shape, or `None` for
+    /// the first run, which counts the operations. `number` counts the points from 1, and names the run's directory.
     fn try_point(
         &self,
         plan: &Plan,

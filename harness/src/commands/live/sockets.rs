@@ -13,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 use nix::libc::{O_DIRECTORY, O_NOFOLLOW};
 use nix::unistd::geteuid;
 
-/// Overrides the directory. schism sets it for commands run by `up` and `exec`, which may have another `TMPDIR`.
+/// Overrides the directory. `up` and `exec` set it for the commands that they run, whose `TMPDIR` may differ.
 pub(super) const SOCKET_DIR_ENV_VAR: &str = "SCHISM_SOCKETS";
 const NAME_BYTES_MAX: usize = 64;
 const NUMBER_SUFFIX_BYTES: usize = 8;

@@ -1,5 +1,5 @@
-//! `schism init`: writes a starter project with a suite, a client, an example server and a CI workflow. With options,
-//! it writes the tutorial's buggy server, a suite for a Docker Compose file, or a pytest fixture instead.
+//! `schism init`: writes a starter project with a suite, a client, an example server and a CI workflow. Options select
+//! other contents: a server with bugs for the tutorial, a suite for a Docker Compose file, or a pytest fixture.
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -122,8 +122,8 @@ impl Language {
 }
 
 pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
-    let (directory, client) =
-        (&arguments.directory, arguments.client.unwrap_or_default().template());
+    let directory = &arguments.directory;
+    let client = arguments.client.unwrap_or_default().template();
     let is_eventual = arguments.guarantee == Some(Guarantee::Eventual);
     if arguments.conflicts.is_some() && !is_eventual {
         bail_usage!("--conflicts needs --guarantee eventual");

@@ -1,5 +1,5 @@
 //! `schism merge`: combines the `--results` directories of several commands or shards (parallel CI jobs) into one set
-//! of reports. Each directory has a *record*, `batch.json`. Sharded results of `schism explore` are merged too.
+//! of reports. Each has a *record*, `batch.json`, and may have an *exploration*: the state of `schism explore`.
 //!
 //! An unreadable record does not stop the merge, because the other records may hold a violation.
 
@@ -46,7 +46,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let mut merged = BatchRecord { merged: true, ..BatchRecord::default() };
     let mut explorations = ExplorationShards::default();
     for file in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
-        // `add` collects the state of `schism explore` from the record's directory, and returns the read errors.
+        // Collect the exploration beside the record. Any error in reading either is listed in `merged.unread`.
         let dir = file.iter().filter_map(|file| file.parent());
         let shard_errors = dir.flat_map(|dir| explorations.add(&Path::new(".").join(dir)));
         let errors: Vec<_> = shard_errors.map(Err).collect();
@@ -57,7 +57,8 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
             }));
         }
     }
-    if merged.calls.is_empty() {
+    let merged_commands = &merged.calls;
+    if merged_commands.is_empty() {
         bail_usage!("there is nothing to merge\n{}", merged.unread.join("\n"));
     }
     let options = &arguments.result;
@@ -71,7 +72,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     for exploration in &merged.explorations {
         withhold_secrets(&exploration.home, &default_runs_dir(), options.include_secrets)?;
     }
-    merged.save(&directory, |_| true).map_err(Failure::harness)?;
+    merged.save(&directory, |_report_file| true).map_err(Failure::harness)?;
     if options.results.is_none() {
         results::mark_as_latest(&directory).map_err(Failure::harness)?;
     }

@@ -1,6 +1,7 @@
-//! Checks a saved run or *crash state* (the files that a simulated crash left) again, without starting the program
-//! under test. A *finding* is the result of one checker. *Checker commands* are external programs that a plan names as
-//! checkers. They run only on request, because the plan may come from an untrusted source.
+//! Checks a saved run again, without starting the program under test. Its `RecordedRunKind` is an ordinary run
+//! (`Plan`), a run recorded in a VM (`Recording`), or the files that a simulated crash left (`CrashState`). A *finding*
+//! is the result of one checker. *Checker commands* are external programs that a plan names as checkers. They run only
+//! on request, because the plan may come from an untrusted source.
 
 use checker::{Budget, Checker, Finding, History, Verdict};
 use plan::Plan;
@@ -14,8 +15,8 @@ use super::{RecordedRun, RecordedRunKind};
 use crate::output::print_error;
 
 impl RecordedRun {
-    /// Returns the saved findings if they have a violation and the history is absent for a good reason: crash tests of
-    /// shell commands record none, and a history with secrets may have been removed.
+    /// Some runs lack a history: crash tests of shell commands record none, and one with secrets may have been removed.
+    /// For such a run, returns the saved findings if they include a violation.
     pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|run| run.history().exists());
         let may_lack_history = matches!(self.kind, RecordedRunKind::CrashState(_))
@@ -25,12 +26,12 @@ impl RecordedRun {
             .then(|| self.reuse_saved_findings())
     }
 
-    /// Runs the plan's checkers on `history`. Checker commands are executed only with `run_checkers`.
+    /// Runs the plan's checkers on `history`. Checker commands are executed only with `run_commands`.
     pub(crate) fn recheck(
         &self,
         plan: &Plan,
         history: &History,
-        run_checkers: bool,
+        run_commands: bool,
         budget: &Budget,
     ) -> Result<Vec<Finding>, Failure> {
         let is_crash_state = matches!(self.kind, RecordedRunKind::CrashState(_));
@@ -38,7 +39,7 @@ impl RecordedRun {
             return Ok(self.reuse_saved_findings());
         }
         let _dir_guard = self.enter_working_dir()?;
-        let saved = (!run_checkers).then(|| self.command_findings(plan, history));
+        let saved = (!run_commands).then(|| self.command_findings(plan, history));
         let file = self.directory()?.history();
         let mut findings =
             checking::check_with_commands(plan, saved.as_deref(), history, &file, budget);
@@ -48,7 +49,7 @@ impl RecordedRun {
         Ok(findings)
     }
 
-    /// Returns a checker command that must run for a verdict. Recordings and crash states reuse saved findings.
+    /// Returns the plan's first checker command for an ordinary run. The other kinds reuse the command's saved finding.
     pub(crate) fn required_checker_command(&self, plan: &Plan) -> Option<CheckerCommand> {
         let needs_command = matches!(self.kind, RecordedRunKind::Plan);
         checking::checker_commands(plan).into_iter().next().filter(|_| needs_command)
@@ -64,7 +65,7 @@ impl RecordedRun {
             }
             match findings.iter_mut().find(|finding| is_same(finding)) {
                 Some(finding) => finding.clone_from(&saved),
-                // `findings` already have a violation, which may be this one under a checker's new name.
+                // The checker may have been renamed since, so one of the new violations may be this same one.
                 None if is_invalid => continue,
                 None => findings.push(saved.clone()),
             }

@@ -1,8 +1,8 @@
 //! Creates a command's output directory, collects its test cases, and finally writes its reports and exit code.
 //!
-//! A *case* is one entry in the JUnit and JSON reports. Its type is `Run`, but it may also be a checked history or a
-//! benchmark. Its `scope` lists what was and was not checked. The `recorder` saves the cases of this command
-//! (`recorder.invocation`) in the directory given with `--results`, or beside the command's other output.
+//! A *case* is one entry in the JUnit and JSON reports: a run, a checked history or a benchmark. All have the type
+//! `Run`. A case's `scope` lists what was and was not checked. The `recorder` keeps the cases in `invocation.runs`, and
+//! saves them in the directory given with `--results`, or else beside the command's other output.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -124,7 +124,8 @@ impl Reporter {
 
     /// Returns a summary case. It is always valid, because the other cases carry the failures.
     pub(crate) fn new_summary_case(&self, suite: &str, text: &str, scope: Scope) -> Run {
-        let case = self.new_case(suite, "coverage", Verdict::of(false, &[]));
+        let is_violated = false;
+        let case = self.new_case(suite, "coverage", Verdict::of(is_violated, &[]));
         Run { details: text.to_owned(), scope, ..case }
     }
 
@@ -149,8 +150,8 @@ impl Reporter {
     /// Adds the run in `directory` as a case, and returns its status, or `None` if it has no results. `source` is its
     /// suite or plan, as the user named it.
     ///
-    /// A suite's known failures are tolerated only by `run` and `up`. The user's test command under `up` is a further
-    /// case, or the only one if no workload ran.
+    /// Only the commands `run` and `up` tolerate the failures that a suite lists as known. If `up` ran a user's test
+    /// command, that becomes a second case. If no workload ran, it is the only case.
     pub(crate) fn add_run(&mut self, directory: &Path, source: &str) -> Option<Status> {
         let is_wanted = !self.is_silent || self.collected.is_some();
         let (summary, findings) = is_wanted.then(|| read_results(directory))??;

@@ -31,7 +31,7 @@ pub(crate) struct SnapshotDirectory<'o> {
 }
 
 impl SnapshotOptions {
-    /// Returns the directory, if `--snapshot` names one that exists, or ends with a slash.
+    /// Returns the snapshot directory, if the path given to `--snapshot` is an existing directory or ends with a slash.
     pub(crate) fn directory(&self) -> Option<SnapshotDirectory<'_>> {
         let is_directory =
             |path: &&Path| path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/");
@@ -40,8 +40,8 @@ impl SnapshotOptions {
 }
 
 impl SnapshotDirectory<'_> {
-    /// Calls `check` for each history, and compares the findings with its snapshot. A path for which `is_history` is
-    /// false is a directory, and is searched for histories.
+    /// Calls `check` for each history, compares the results with its snapshot, and returns the exit code. Each of
+    /// `histories` is either a history, as `is_history` decides, or a directory to search for histories.
     pub(crate) fn check_all(
         self,
         histories: &[PathBuf],
@@ -63,7 +63,7 @@ impl SnapshotDirectory<'_> {
             pairs.extend(names.iter().map(|name| dir.join(name)).zip(files));
             dirs.insert(dir);
         }
-        if let Some((snapshot, file)) = pairs.iter().duplicates_by(|pair| &pair.0).next() {
+        if let Some((snapshot, file)) = pairs.iter().duplicates_by(|(path, _)| path).next() {
             let [file, snapshot] = [file, snapshot].map(|path| path.display());
             bail_usage!("{file} would share {snapshot} with another history");
         }
@@ -72,15 +72,15 @@ impl SnapshotDirectory<'_> {
         }
         let mut codes = Vec::new();
         for (snapshot, file) in &pairs {
-            let (origin, work) =
-                (FindingsOrigin::Recorded, |reporter: &mut Reporter| check(file, reporter));
+            let origin = FindingsOrigin::Recorded;
+            let work = |reporter: &mut Reporter| check(file, reporter);
             codes.push(self.options.run_and_compare(snapshot, origin, reporter, work)?);
         }
         if codes.contains(&WRONG_USAGE) {
             return Ok(WRONG_USAGE);
         }
         if !histories.iter().any(|path| is_history(path)) {
-            let used: BTreeSet<_> = pairs.into_iter().map(|pair| pair.0).collect();
+            let used: BTreeSet<_> = pairs.into_iter().map(|(snapshot, _)| snapshot).collect();
             let is_unused = |file: &Path| seed_of(file).is_none() && !used.contains(file);
             let outermost = dirs
                 .iter()
@@ -103,13 +103,14 @@ impl SnapshotDirectory<'_> {
     fn snapshot_directory(self, root: &Path, snapshots: &[PathBuf]) -> PathBuf {
         let absolute = Path::new(".").join(root).canonicalize().unwrap_or_default();
         let names: Vec<_> = absolute.iter().skip(1).collect();
-        // For `/a/b`, try `DIR/a/b` and `DIR/b`. Skip `DIR/b` if `/a/b/b` exists, whose snapshots belong there.
+        // For the root `/a/b`, the candidates are `DIR/a/b` and `DIR/b`. But if `/a/b` has a subdirectory `b`, then
+        // `DIR/b` holds that subdirectory's snapshots, so skip it.
         let starts = (0..names.len()).filter(|start| !root.join(names[*start]).exists());
         let mut candidates =
             starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
         let existing =
             candidates.clone().find(|dir| snapshots.iter().any(|name| dir.join(name).is_file()));
-        // A new history directory has no snapshots yet, so the location of its siblings' snapshots decides.
+        // If `root` is new, it has no snapshots yet. Put them beside those of the directories next to `root`.
         let entries = absolute.parent().and_then(|dir| dir.read_dir().ok()).into_iter().flatten();
         let siblings = entries.flatten().filter(|entry| entry.path().is_dir());
         let mut siblings = siblings.map(|entry| entry.file_name()).collect_vec();
@@ -129,7 +130,7 @@ impl SnapshotDirectory<'_> {
     pub(crate) fn compare_run(self, run: &mut Run) -> anyhow::Result<()> {
         let has_verdict = matches!(run.status, Status::Valid | Status::Known | Status::Invalid);
         let results = run.directory.as_deref().filter(|_| has_verdict).and_then(read_results);
-        let Some((summary, findings)) = results.filter(|result| !result.0.run.interrupted) else {
+        let Some((summary, findings)) = results.filter(|(it, _)| !it.run.interrupted) else {
             return Ok(());
         };
         let mut collected = CollectedFindings::default();

@@ -1,5 +1,5 @@
-//! `--snapshot`: golden-file testing. The command passes if its findings (checker results) match the file, even if they
-//! include violations. Nothing is compared or updated after an error, a signal, or a new run with an unknown verdict.
+//! `--snapshot`: golden-file testing. A command passes if its findings (checker results) match the file, even if they
+//! include violations. Incomplete findings, as after an error or a signal, are neither compared nor saved.
 
 mod directory;
 mod file;
@@ -46,7 +46,7 @@ struct SnapshotComparison {
     /// The diff between the snapshot and the findings.
     details: String,
     not_checked: Vec<String>,
-    /// A line for each undecided check that the user has waived. Set only after a match, which hides the normal output.
+    /// The inconclusive checks that the user chose to tolerate. Set only after a match, which hides the normal output.
     waived: Vec<String>,
     is_match: bool,
 }
@@ -59,7 +59,7 @@ impl SnapshotComparison {
         itertools::join([&result].into_iter().chain(&self.waived), "\n")
     }
 
-    /// If the snapshot is accepted, makes `run` pass: an unknown run becomes `Passed`, and any other a known failure.
+    /// Makes `run` pass if the snapshot matched or was updated. A failed run becomes an expected failure, `Known`.
     fn apply_to(&self, run: &mut Run) {
         if self.verdict == Verdict::Valid && !run.status.is_success() {
             run.status = if run.status == Status::Unknown { Status::Passed } else { Status::Known };
@@ -86,7 +86,7 @@ impl SnapshotOptions {
         }
     }
 
-    /// Runs `work`, and compares its findings with the file at `path`. Buffered output is printed only on a mismatch.
+    /// Runs `work`, and compares its findings with the file at `path`. The output of `work` is dropped if they match.
     fn run_and_compare(
         &self,
         path: &Path,
@@ -100,11 +100,10 @@ impl SnapshotOptions {
         let result = work(reporter);
         let collected = reporter.collected.take().unwrap_or_default();
         let is_complete = result.as_ref().is_ok_and(|&code| {
+            // An unknown verdict is reproducible for a saved history, but not for a new run.
             let is_undecided = collected.is_incomplete || code == exit_code(Verdict::Unknown);
-            !(origin == FindingsOrigin::Live && is_undecided)
-                // Exit codes from `WRONG_USAGE` upwards are errors, not verdicts.
-                && code < WRONG_USAGE
-                && signal_count() == 0
+            let is_verdict = code < WRONG_USAGE; // The higher exit codes are errors.
+            !(origin == FindingsOrigin::Live && is_undecided) && is_verdict && signal_count() == 0
         });
         let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
         let is_match = matches!(comparison, Some(Ok(SnapshotComparison { is_match: true, .. })));

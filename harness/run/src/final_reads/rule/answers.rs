@@ -1,5 +1,5 @@
-//! Evaluates one round of the final reads, which are sent to each node after the faults: which nodes answered, and
-//! which required answers are missing. A "local" read returns the node's own copy of a key.
+//! After the faults, the harness sends the *final reads* to each node, in repeated *rounds*. This file finds out which
+//! nodes answered in one round, and which required answers are missing. A *local* read returns a node's own copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,11 +20,11 @@ pub(super) struct RoundAnswers<'a> {
     /// When the round's last read ended, in nanoseconds since the run began.
     pub(super) ended: u64,
     pub(super) keys: BTreeSet<String>,
-    /// The nodes that answered no read, each with one of its errors. A round that reads only a sample of the keys picks
-    /// those that failed before, so there a node counts only if it was also silent in the previous round.
+    /// The nodes that answered no read, each with one of its errors. Some rounds retry only the keys that failed. A
+    /// healthy node may fail all of those, so it is listed only if it was silent in the previous round too.
     pub(super) silent_nodes: BTreeMap<String, String>,
     pub(super) missing_answers: Vec<MissingAnswer>,
-    /// Whether a required node is silent, and so may still be starting.
+    /// Whether a node that must answer is silent. It may still be starting, so it is worth waiting for.
     pub(super) awaits_recovery: bool,
     /// The largest number of nodes that answered the same read.
     pub(super) most_answers: usize,
@@ -69,7 +69,7 @@ impl<'a> RoundAnswers<'a> {
         let kind = round.note.reads;
         let required = RequiredAnswers::for_round(cx, workload, kind);
         let operations = round.operations(cx.history);
-        // Keep each node's last attempt of each request. A drain, which empties a queue, sends many for one key.
+        // Keep each node's last attempt for each key. Different transactions on one key are kept apart.
         let request = |read: &Operation| match kind {
             RoundKind::Transactions => format!("{} {}", read.f, read.argument),
             _ => String::new(),
@@ -90,7 +90,7 @@ impl<'a> RoundAnswers<'a> {
         let missing_answers: Vec<_> =
             reads.values().flat_map(|attempts| required.missing(attempts, is_silent)).collect();
         let awaits_recovery = if kind == RoundKind::Drain && !silent.is_empty() {
-            // A silent node that served this workload earlier may hold the messages that the drain has not found.
+            // A drain empties a queue. A silent node that served the queue earlier may still hold some of its messages.
             let workload_history = WorkloadHistory::new(&*workload.workload, cx.history);
             silent.keys().any(|node| workload_history.was_served_by(node))
         } else {
@@ -136,14 +136,14 @@ impl<'a> RoundAnswers<'a> {
         })
     }
 
-    /// A `Comparison` round records only a summary of its reads in the history, so this takes the answers from that.
+    /// A round that only compares replicas records a summary in place of its reads. Fills in `self` from that summary.
     fn add_comparison(&mut self, required: &RequiredAnswers<'_>) {
         let Some((ended, comparison)) = &self.round.comparison else { return };
         self.ended = *ended;
         self.comparison = Some(comparison.clone());
         self.silent_nodes =
             comparison.silent.iter().map(|node| (node.clone(), NO_REPLY.to_owned())).collect();
-        self.most_answers = if comparison.has_compared { 2 } else { 0 };
+        self.most_answers = if comparison.has_compared { 2 } else { 0 }; // Comparing takes two answers.
         let RequiredAnswers::Nodes(needed) = required else { return };
         let missing = needed.iter().filter(|node| self.silent_nodes.contains_key(*node));
         self.missing_answers.extend(missing.map(|node| MissingAnswer {

@@ -1,5 +1,6 @@
-//! Compares the nodes' replies to the final transactions of a run. An indeterminate update, such as a timed-out
-//! append, may apply late. If only some nodes show its *effect* (the appended element), it gets extra time to spread.
+//! Checks that replicas agree at the end of a run, by comparing the nodes' replies to the same read transactions. An
+//! indeterminate update, such as a timed-out append, may apply late, so that only some nodes show its *effect* (the
+//! appended element). Such a difference gets extra time to disappear. Any other difference is *unexplained*.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -14,14 +15,15 @@ use super::answers::RoundAnswers;
 use super::{CheckedWorkload, RuleContext};
 use crate::evidence::workload_history::WorkloadHistory;
 
-/// Compares the nodes' replies to each of `reads`. The result's `spreading` lists hashes of the effects that only some
-/// nodes show. Any other difference sets `is_unexplained`. `history` tells which updates are indeterminate.
+/// Compares the nodes' replies to each of `reads`. In the result, `differing` is the first key whose replies differ,
+/// and `spreading` has hashes of the effects that only some nodes show. `history` tells which updates are
+/// indeterminate.
 pub(crate) fn compare_replies<'v>(
     workload: &dyn Workload,
     history: &History,
     reads: impl Iterator<Item = (Invocation, Vec<&'v Value>)>,
 ) -> Comparison {
-    // Parses a reply into one part per object (such as a list): the indeterminate effects, and the `rest` of its value.
+    // Splits a reply into one part per object, such as a list. A part's `rest` is its value without the effects.
     let split = LazyCell::new(|| {
         let split = workload.final_reads().and_then(|reads| reads.split_replies(history));
         split.unwrap_or_else(ReplyPart::opaque)
@@ -42,7 +44,8 @@ pub(crate) fn compare_replies<'v>(
             comparison.is_unexplained |= !remainders.all_equal();
             let effects = partial_effects(&parts).map(|it| hash(&format!("{index} {object} {it}")));
             let effects = effects.unique().collect_vec();
-            // If one update can hide another, as an overwrite does, the effects form one group with a common deadline.
+            // `is_itemized` means that no update can overwrite another, so each effect gets its own deadline. Otherwise
+            // the effects form one group, which shares the deadline of its newest effect.
             let group_size = if parts.iter().all(|part| part.is_itemized) { 1 } else { usize::MAX };
             comparison.spreading.extend(effects.chunks(group_size).map(<[_]>::to_vec));
         }
@@ -61,8 +64,8 @@ fn hash(text: &str) -> String {
     format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(text))
 }
 
-/// Returns when the differences in the last of `rounds` (repetitions of the reads) must be gone, or `None` unless
-/// indeterminate updates explain them. A group of effects gets the suite's `phases.quiesce` after its newest appeared.
+/// Returns the time by which the nodes must agree, or `None` if they already do or a difference is unexplained.
+/// `rounds` are the repetitions of the reads. An effect may spread for `phases.quiesce` after a round first shows it.
 pub(super) fn propagation_deadline(
     cx: &RuleContext<'_>,
     workload: &CheckedWorkload,
@@ -72,21 +75,21 @@ pub(super) fn propagation_deadline(
     let comparison =
         last.comparison.as_ref().filter(|it| it.differing.is_some() && !it.is_unexplained)?;
     let mut deadlines = BTreeMap::new();
-    let mut overdue_changes = 0;
+    let mut late_changes = 0;
     for RoundAnswers { round, ended, comparison, .. } in rounds {
-        let known = deadlines.len();
+        let effects_before = deadlines.len();
         for effect in comparison.iter().flat_map(|result| result.spreading.iter().flatten()) {
             deadlines
                 .entry(effect)
                 .or_insert_with(|| last.round.deadline_after_sighting(round, *ended));
         }
-        overdue_changes += usize::from(round.is_past_deadline() && deadlines.len() > known);
+        late_changes += usize::from(round.is_past_deadline() && deadlines.len() > effects_before);
     }
-    // In an unparsable reply, every new value looks like an effect and would extend the deadline forever. A real
-    // update changes each node only once, which limits how many overdue rounds can show a new effect.
+    // If replies cannot be parsed, every new value looks like an effect, and the deadline could move forever. A real
+    // update changes each node only once. So if more late rounds than that show a new effect, stop waiting.
     let updates =
         WorkloadHistory::new(&*workload.workload, cx.history).count_indeterminate_updates();
-    let is_plausible = updates > 0 && overdue_changes <= updates * cx.cluster_state.members.len();
+    let is_plausible = updates > 0 && late_changes <= updates * cx.cluster_state.members.len();
     let groups = comparison.spreading.iter().filter(|_| is_plausible);
     groups.filter_map(|effects| effects.iter().map(|effect| deadlines[effect]).max()).min()
 }

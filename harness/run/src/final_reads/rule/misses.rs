@@ -1,7 +1,6 @@
-//! Asks a workload's checkers which expected data is missing from the latest round of final reads (the reads that are
-//! sent to every node after the faults). Per-key checkers state an [`Obligation`] for each key: the data that reads
-//! must return by a deadline (`due`). An unmet obligation is pending until then, and violated afterwards. Other
-//! checkers only tell whether any data is missing, and reading stops if some still is after the deadline.
+//! Finds the expected data that is missing from the latest round of final reads, which go to each node after the
+//! faults. Some checkers state an [`Obligation`] for each key: the data that reads must return by a deadline. An unmet
+//! obligation is *pending* until then, and *violated* afterwards. Other checkers tell only whether any data is missing.
 
 use std::collections::BTreeSet;
 
@@ -32,14 +31,15 @@ impl MissedObligations {
         rounds: &[RoundAnswers<'_>],
     ) -> MissedObligations {
         let Some(last) = rounds.last() else { return MissedObligations::default() };
-        let note = &last.round.note;
+        let round = &last.round.note;
         let mut misses = MissedObligations::default();
-        let undecided = |required| undecided_obligations(cx, required, note.reads);
+        let undecided = |required| undecided_obligations(cx, required, round.reads);
         let mut obligations: Vec<_> = workload.obligations().flat_map(undecided).collect();
-        // `Ready` means that the target cannot compare its replicas, so reads of each node's own copy must do that.
-        if note.reads == RoundKind::Local && cx.cluster_state.target == TargetState::Ready {
+        // `TargetState::Ready` means that the target cannot compare its replicas. Compare the nodes' own copies here.
+        if round.reads == RoundKind::Local && cx.cluster_state.target == TargetState::Ready {
             let equality = Convergence::new(workload.keyspace()).obligations_of_values(cx.history);
-            // Reads of nodes that are partitioned off for them may end early, so there only a violation counts.
+            // Some targets show a node's own copy only while it is partitioned off (`isolated_reads`). Such reads may
+            // stop before the deadline, so a pending difference proves nothing there.
             let mut differing = equality.iter().filter(|obligation| match obligation.status {
                 Status::Pending { .. } => cx.isolated_reads.is_none(),
                 status => status == Status::Violated,
@@ -66,9 +66,9 @@ impl MissedObligations {
                 None => misses.lacks_data = comparison.differing.is_some(),
             }
         }
-        misses.lacks_data |= workload.checkers_awaiting(note.reads).any(|(checker, needs)| {
+        misses.lacks_data |= workload.checkers_awaiting(round.reads).any(|(checker, needs)| {
             let finding = checker.check(cx.history);
-            // After a simulated crash early in a run, the history is often too short for a verdict, so do not wait.
+            // Unknown usually means missing data. After a simulated crash, it often means only a short history.
             let is_missing = match finding.verdict() {
                 Verdict::Valid => false,
                 Verdict::Unknown if cx.is_crash_state() => {
@@ -78,7 +78,8 @@ impl MissedObligations {
             };
             is_missing && needs.is_missing_data(&finding)
         });
-        misses.has_regressed |= note.went_back || misses.lacks_data && note.held > 0; // `held`: prior rounds passed.
+        let previous_round_passed = round.held > 0;
+        misses.has_regressed |= round.went_back || misses.lacks_data && previous_round_passed;
         misses
     }
 }
