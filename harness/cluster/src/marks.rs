@@ -1,7 +1,7 @@
 //! Collects *coverage marks*: named server events, such as an election, whose counts show what a run has exercised.
 //!
-//! The bundled store writes its marks to a file. Other targets define each mark as a log pattern, which is searched at
-//! the end, or as a Prometheus counter, which is scraped throughout the run because a restart resets it.
+//! The bundled store writes its marks to a file. Other targets define a mark as a log pattern or a Prometheus counter.
+//! Logs are searched at the end. Counters are scraped throughout the run, because a restart resets them.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -23,7 +23,7 @@ use crate::Cluster;
 use crate::http::get;
 use crate::tasks::JoinSet;
 
-/// Tells a node the path of its marks file. It is no command-line option, which older store builds would reject.
+/// The variable that names a node's marks file. Older builds of the store would reject a new command-line option.
 pub const MARKS_PATH_VARIABLE: &str = "SCHISM_MARKS";
 pub(super) const FILE: &str = "marks";
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(1);
@@ -129,7 +129,7 @@ pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Resul
         };
         marks.insert(name, Hits { about: source.to_string(), hits });
     }
-    // Missing files are skipped, because a node that was to join the cluster later may never have started.
+    // Count matches, but keep 0 example lines. A node that never started has no log, and is skipped.
     for node_dir in &node_dirs {
         let Some(search) = Search::run(&node_dir.join(LOG), &patterns, 0)? else { continue };
         for (name, matches) in log_marks.iter().zip(search.matches) {

@@ -50,7 +50,7 @@ fault_options! {
 pub struct CommandAct {
     nodes: Vec<String>,
     run: Vec<String>,
-    /// The fault's `lasting`, which is added to `timeouts.command` to give the timeout of `run`.
+    /// The fault's planned duration (`lasting`). `run` may take this long, plus `timeouts.command`.
     #[serde(default, with = "duration")]
     extra_time: Duration,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -64,11 +64,11 @@ pub struct CommandAct {
 impl_affected!(CommandAct.nodes);
 
 impl CommandSpec {
-    /// Returns the candidate commands: `run` alone, or those of the target's actions that match `action`.
+    /// Returns the commands to choose from: `run`, or else the target's predefined commands that `action` names.
     fn commands(&self, suite: &Suite) -> Vec<Vec<String>> {
         let Some(wanted) = &self.action else { return vec![self.run.clone()] };
-        let all = suite.cluster.actions().into_iter();
-        all.filter(|(name, _)| name == wanted || wanted == "any").map(|(_, run)| run).collect()
+        let actions = suite.cluster.actions().into_iter();
+        actions.filter(|(name, _)| name == wanted || wanted == "any").map(|(_, run)| run).collect()
     }
 
     fn act(&self, run: Vec<String>, nodes: Vec<String>) -> CommandAct {
@@ -91,7 +91,7 @@ impl CommandAct {
 /// The name of each node, with the output or error of its command.
 type Outcomes = Vec<(String, Result<String>)>;
 
-/// The `command` fault: runs an operator's command, and tracks its stages.
+/// The state of one active `command` fault.
 #[derive(Default)]
 pub struct Command {
     act: CommandAct,

@@ -19,7 +19,7 @@ use sandbox::process::ExitEvidence;
 use super::power_loss::{discard_connections, discard_unsynced};
 use super::prelude::*;
 
-/// The upper limit of the option `hold`. It is low, because killing the node has to wait for the blocked operation.
+/// The upper limit of the option `hold`. It is low, because a process cannot die while its file operation is blocked.
 const HOLD_MAX: Duration = Duration::from_secs(3);
 
 /// How a node crashes.
@@ -82,15 +82,15 @@ fault_options! {
 pub struct CrashPointAct {
     node: String,
     by: CrashKind,
-    /// The operation to crash before. If its `nth` is `None`, operations are only counted. The node then crashes once
-    /// the command `run` succeeds or, without a command, when the fault ends.
+    /// The operation to crash before. If `before.nth` is `None`, the fault only counts operations. It then crashes the
+    /// node when the command `run` succeeds. If there is no command, it does so when the fault ends.
     pub before: Breakpoint,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     run: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     recovery: bool,
-    /// A power loss can leave many disk states, depending on which unsynced writes survive. This is the index of one of
-    /// those that `model`, the file system's guarantees, allows. `None` picks a random state.
+    /// A power loss can leave many disk states, depending on which unsynced writes survive. `model` describes the file
+    /// system's guarantees, which decide the possible states. This is an index into them; `None` picks one at random.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     state: Option<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -116,9 +116,9 @@ impl CrashPointSpec {
 }
 
 impl CrashPointAct {
-    /// The evidence key for the counts of matching file operations, grouped by kind and file name pattern.
+    /// The key under which the history records how many operations matched, by kind and file name pattern.
     pub const OPERATIONS: &str = "file operations";
-    /// The evidence key for the number of disk states that a power loss could leave at this point.
+    /// The key under which the history records how many disk states a power loss could leave at this point.
     pub const STATES: &str = "crash states";
 
     fn summary(&self) -> String {

@@ -4,7 +4,7 @@
 
 use super::prelude::*;
 
-/// The state of one active `kill` fault. Its act (planned injection) is the list of nodes to kill.
+/// The state of one active `kill` fault. For each injection, the plan stores the nodes to kill (`Fault::Act`).
 pub struct Kill {
     nodes: Vec<String>,
     /// The nodes that this fault has killed and must restart. It leaves out nodes that were already down.
@@ -38,7 +38,8 @@ impl Fault for Kill {
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {
-        // In an *outage*, killed nodes miss the others' writes. `targeting` says how `explore` aims at a chosen node.
+        // It is an outage if some nodes keep running, because the killed ones then miss writes. `targeting` tells
+        // `schism explore` how to aim the fault at a node: kill it alone, or kill a majority that includes it.
         let is_majority = spec.at_once == AtOnce::Majority;
         let targeting = if is_majority { Targeting::Majority } else { Targeting::Node };
         OptionsInfo { is_outage: spec.at_once != AtOnce::All, targeting, ..OptionsInfo::default() }

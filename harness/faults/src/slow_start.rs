@@ -6,12 +6,13 @@ use std::slice::from_ref;
 
 use super::prelude::*;
 
-/// The fault and its nemesis, which injects it. A plan stores only the node's name for each injection (`Act`).
+/// The state of one active `slow-start` fault. For each injection, the plan stores the node's name (`Fault::Act`).
 pub struct SlowStart {
     node: String,
+    /// False if the node was already down when the fault began. The fault then does nothing.
     has_killed: bool,
     is_paused: bool,
-    pauses: u64,
+    pause_count: u64,
 }
 
 impl Fault for SlowStart {
@@ -36,7 +37,7 @@ impl Fault for SlowStart {
     }
 
     fn nemesis(node: String) -> SlowStart {
-        SlowStart { node, has_killed: false, is_paused: false, pauses: 0 }
+        SlowStart { node, has_killed: false, is_paused: false, pause_count: 0 }
     }
 }
 
@@ -49,11 +50,11 @@ impl SlowStart {
         if self.is_paused {
             cx.cluster.resume(&self.node).await?;
         } else if cx.cluster.pause(&self.node).await?.is_some() {
-            self.pauses += 1;
+            self.pause_count += 1;
         }
         self.is_paused = !self.is_paused;
-        cx.evidence.set_effective(self.pauses > 0);
-        cx.evidence.note("times it was stopped", self.pauses);
+        cx.evidence.set_effective(self.pause_count > 0);
+        cx.evidence.note("times it was stopped", self.pause_count);
         Ok(())
     }
 }

@@ -25,7 +25,7 @@ pub struct BuildResult {
 }
 
 impl BuildResult {
-    /// Runs `build` repeatedly with each seed, in subdirectories of `runs_dir`. Fails only if `executor` is cancelled.
+    /// Runs `build` (a suite and a server build) repeatedly with each seed. Fails only if `executor` is cancelled.
     pub fn run_build(
         build: &RunSubject,
         seeds: Seeds,
@@ -36,8 +36,8 @@ impl BuildResult {
         let mut result = BuildResult::default();
         let jobs = iproduct!(1..=runs_per_seed, seeds.iter())
             .map(|(repeat, seed)| build.job(seed, runs_dir.join(format!("seed-{seed}-{repeat}"))));
-        let work = |job: &_| Ok(executor.run(job).and_then(ProcessOutput::outcome));
-        executor.for_each(jobs, work, |_, outcome| {
+        let run_job = |job: &_| Ok(executor.run(job).and_then(ProcessOutput::outcome));
+        executor.for_each(jobs, run_job, |_, outcome| {
             match outcome {
                 Ok(outcome) => {
                     result.verdicts.push(outcome.verdict);
@@ -56,7 +56,8 @@ impl BuildResult {
             self.errors.is_empty() && self.count(Verdict::Unknown) * 2 < self.verdicts.len();
         let unknown_reason = (!has_enough_verdicts)
             .then(|| checker::Reason::NotExercised.because("too few runs had a verdict"));
-        Verdict::of(self.count(Verdict::Invalid) > 0, unknown_reason.as_slice())
+        let has_violation = self.count(Verdict::Invalid) > 0;
+        Verdict::of(has_violation, unknown_reason.as_slice())
     }
 
     fn count(&self, verdict: Verdict) -> usize {

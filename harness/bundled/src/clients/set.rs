@@ -20,14 +20,14 @@ use super::mapping::{
     write_with_context,
 };
 
-/// In every `Adds` mode, an add reads first if its element is a multiple of this, so that siblings do not pile up.
+/// An add whose element is a multiple of this always reads first. That merges the siblings, so they do not pile up.
 const MERGE_EVERY: i64 = 8;
 const REMEMBERED_KEYS_MAX: usize = 1000;
 
 #[derive(Clone)]
 pub(super) struct SetMapping {
-    /// `options.adds` says where an add gets its context: from a read (`AfterRead`), from the reply to this client's
-    /// last write (`Chained`), or nowhere (`Blind`), in which case each add creates a new sibling.
+    /// `options.adds` says where an add gets its context. `AfterRead` reads first. `Chained` uses the reply to this
+    /// client's last write. `Blind` sends no context, so each add creates a new sibling.
     pub(super) options: ClientOptions,
     /// With `Adds::Chained`, the context and elements of each key's last write, which the next add uses without a read.
     pub(super) last_writes: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
@@ -43,9 +43,9 @@ impl RespMapping for SetMapping {
         match (f, value) {
             (Function::Read, _) => {
                 let (_, siblings) = read_siblings(connection, key).await?;
-                let is_counted = self.options.count_siblings && siblings.len() > 1;
-                let count = is_counted.then(|| format!("{} siblings", siblings.len()));
-                Ok((Value::Set(union_of_siblings(&siblings).into_iter().collect()), count))
+                let reports_siblings = self.options.count_siblings && siblings.len() > 1;
+                let annotation = reports_siblings.then(|| format!("{} siblings", siblings.len()));
+                Ok((Value::Set(union_of_siblings(&siblings).into_iter().collect()), annotation))
             }
             (Function::Add, Value::Int(element)) => {
                 self.add(connection, key, *element).await?;
@@ -67,8 +67,8 @@ impl SetMapping {
         key: &str,
         element: i64,
     ) -> Result<(), FailedStep> {
-        let (adds, last_write) = (self.options.adds, self.last_writes.remove(key));
-        let (context, mut set) = if adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
+        let (add_mode, last_write) = (self.options.adds, self.last_writes.remove(key));
+        let (context, mut set) = if add_mode == Adds::AfterRead || element % MERGE_EVERY == 0 {
             let (context, siblings) = read_siblings(connection, key).await?;
             (context, union_of_siblings(&siblings))
         } else {
@@ -78,7 +78,7 @@ impl SetMapping {
         let text = elements::encode(&set);
         let request = [b"KV.PUT", key.as_bytes(), text.as_bytes()];
         let new_context = write_with_context(connection, &request, &context).await?;
-        if adds == Adds::Chained {
+        if add_mode == Adds::Chained {
             if self.last_writes.len() >= REMEMBERED_KEYS_MAX {
                 self.last_writes.clear();
             }

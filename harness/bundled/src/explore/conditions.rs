@@ -1,6 +1,6 @@
 //! `schism explore` generates random suites, each with a few main faults. This module adds *background conditions*:
-//! clock skew, slow links or a slow disk during the whole faults phase. They widen race windows but stop no node.
-//! They are drawn separately, because as main faults they would coincide with a given fault once in hundreds of runs.
+//! clock skew, slow links or a slow disk during the whole faults phase. They widen race windows but stop no node. If
+//! they were drawn like main faults, only one run in hundreds would combine a given condition with a given fault.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 /// The weight of leaving a condition out. Each variant of the condition has a weight of 1.
 const NO_CONDITION_WEIGHT: usize = 5;
 
-/// Randomly adds conditions to `suite`, except kinds of fault that it already has. `victim` is the node whose clock may
-/// be skewed. `choices` draws the random choices, and records each with a name and a label for the report.
+/// Randomly adds conditions to `suite`, but no kind of fault that it already has. `victim` is the node whose clock may
+/// be skewed. `choices` makes the random choices, and records the name and the chosen label of each for the report.
 pub(super) fn add_background_conditions(
     suite: &mut Suite,
     victim: &str,
@@ -23,13 +23,13 @@ pub(super) fn add_background_conditions(
     let clock = |by| json!({ "nodes": [victim], "skews": [{ "offset": { "by": by } }] });
     let links =
         |shape, delay| json!({ "links": [shape], "how": { "delay": delay, "jitter": delay } });
-    // A node with a slow disk cannot be killed meanwhile, so slow the disk of a member other than the victim.
+    // The main faults may want to kill the victim, but a node with a slow disk is never killed. So slow another member.
     let members = suite.node_names().into_iter().take(suite.cluster.nodes - suite.cluster.spares);
     let bystander = members.rev().find(|node| node != victim).unwrap_or_else(|| victim.to_owned());
     let disk = |delay| json!({ "nodes": [bystander], "error": { "slow-syncs": delay } });
     // Listing a variant twice doubles its odds.
-    let late = ("an hour late", clock("-1h"));
-    let clocks = vec![late.clone(), late, ("an hour early", clock("1h"))];
+    let hour_late = ("an hour late", clock("-1h"));
+    let clocks = vec![hour_late.clone(), hour_late, ("an hour early", clock("1h"))];
     let slow_links = vec![
         ("some take 3 ms", links("random", "3ms")),
         ("those of a node take 20 ms", links("isolate", "20ms")),

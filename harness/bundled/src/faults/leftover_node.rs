@@ -14,7 +14,7 @@ use crate::target::DISK_IDENTITY;
 /// Carries out the fault: wipes and isolates `node`, and runs a *leftover* node, a member of the earlier cluster.
 pub struct LeftoverNode {
     node: String,
-    /// A future that stops the leftover node, and returns whether that had connected to `node`.
+    /// A future that stops the leftover node. It returns whether the leftover node ever connected to `node`.
     stop_leftover: Option<StopLeftover>,
 }
 
@@ -58,31 +58,31 @@ impl Fault for LeftoverNode {
 #[async_trait]
 impl Nemesis for LeftoverNode {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        let node = from_ref(&self.node);
+        let nodes = from_ref(&self.node);
         if !kill_node(&mut cx, &self.node).await? {
-            return Ok(());
+            return Ok(()); // The node was already down.
         }
         let all_nodes = cx.cluster.plan.suite.node_names();
-        // A `Grudge`, as in Jepsen, lists the links to cut.
+        // A `Grudge`, as in Jepsen, lists the links to cut. `cx.fault` is the id by which `heal` restores them.
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all_nodes))?;
         let mut disk = cx.cluster.disk(&self.node)?;
         disk.erase()?;
         let (config, node_dir) = (read_config(disk.node())?, disk.node().local_directory.clone());
         let started = foreign_cluster::start_leftover(config, &node_dir).await;
         self.stop_leftover = Some(started.context("failed to start the leftover node")?);
-        cx.cluster.start_and_watch(node).await?;
+        cx.cluster.start_and_watch(nodes).await?;
         Ok(())
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let Some(stop_leftover) = self.stop_leftover.take() else { return Ok(Healed::Over) };
-        let node = from_ref(&self.node);
-        cx.cluster.kill(node).await?;
+        let nodes = from_ref(&self.node);
+        cx.cluster.kill(nodes).await?;
         let has_connected = stop_leftover.await?;
         cx.evidence.note("the leftover node reached it", has_connected);
         cx.evidence.set_effective(has_connected);
         cx.cluster.disk(&self.node)?.erase()?;
         cx.cluster.links().heal(cx.fault)?;
-        Healed::restart(node, cx.cluster).await
+        Healed::restart(nodes, cx.cluster).await
     }
 }

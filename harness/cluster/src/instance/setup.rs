@@ -24,9 +24,10 @@ use super::{Footprint, Instance, disk_of, write_file};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct NodeSetup {
     pub(crate) name: String,
-    /// The node's directory. It contains the data directory, and `files`, which maps file names to their contents.
+    /// The node's directory, which contains its data directory.
     pub(crate) home: PathBuf,
     pub(crate) start: StartOptions,
+    /// The files to write into `home`: their names and contents.
     pub(crate) files: BTreeMap<String, String>,
     pub(crate) controls: FaultControls,
     /// Whether the plan skews clocks. Reading a skewable clock is slower than reading the system clock.
@@ -49,13 +50,13 @@ pub(crate) enum FaultControls {
         /// Advice for the error message if `program` is not installed.
         remedy: String,
         port: u16,
-        /// `None`: the stop signal of the container image, or else SIGTERM.
+        /// The signal for a graceful stop. It defaults to that of the container image, or else SIGTERM.
         stop_signal: Option<StopSignal>,
     },
 }
 
 impl Instance {
-    /// Writes the files of a node without starting it. It will run in the namespace `network`.
+    /// Writes the files of a node without starting it. It will run in the namespace `network` and the image `rootfs`.
     pub(crate) fn create(
         setup: NodeSetup,
         network: Option<OwnedFd>,
@@ -77,6 +78,7 @@ impl Instance {
         }
         let clock = setup.has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let fault_dir = has_disk_faults.then(|| home.join("disk-faults"));
+        // A power loss is a disk fault. `Silence` drops the node's packets during one, so that peers see no FIN or RST.
         let namespace = network.as_ref().filter(|_| has_disk_faults);
         let packet_blocker =
             namespace.map(|netns| Silence::prepare(netns.as_fd()).map(Arc::new)).transpose()?;
@@ -118,7 +120,7 @@ impl Instance {
 
     /// Resets a stopped node to its state before the first start, and moves the directory `data` in as its data.
     pub fn reset(&mut self, data: &Path) -> Result<()> {
-        // The data directory is replaced next, but this call also fills the image's volumes that lie outside it.
+        // An image may have volumes outside the data directory. Fill those first, because `data` does not cover them.
         self.populate_new_disk()?;
         self.data.replace_with(data)?;
         (self.is_disk_new, self.assertions) = (false, None);

@@ -1,7 +1,7 @@
 //! Converts a target's [`Launch`] (command, environment and files) into the [`NodeSetup`] that creates a node.
 //!
-//! An external server runs in a sandbox, which injects clock and disk faults (`FaultControls::Outside`). The bundled
-//! store needs no sandbox: it injects them itself when given command-line options (`FaultControls::Options`).
+//! The *target* is the database under test. An external one runs in a sandbox, which injects clock and disk faults. The
+//! bundled store (schism's own database) injects them itself, so it needs no sandbox.
 
 use std::path::PathBuf;
 
@@ -16,17 +16,17 @@ use sandbox::process::output::PIPE_VARIABLE;
 use crate::instance::{FaultControls, NodeSetup};
 use crate::probe::NodeProbe;
 
-/// Returns the setup of a node. It enables only the kinds of fault injection that the faults in `plan` need.
-pub(crate) fn node_setup(plan: &Plan, probe: &NodeProbe, mut launch: Launch) -> Result<NodeSetup> {
-    let (node, mut command) = (&probe.node, launch.command.into_iter());
+/// Returns the setup of the node that `handle` refers to. Clock and disk faults are enabled only if `plan` has any.
+pub(crate) fn node_setup(plan: &Plan, handle: &NodeProbe, mut launch: Launch) -> Result<NodeSetup> {
+    let (node, mut command) = (&handle.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
-    let (controls, sandbox_dir) = if probe.target.info.needs_sandbox {
+    let (controls, sandbox_dir) = if handle.target.info.needs_sandbox {
         // The log is written through a pipe, because a server that reopens `/dev/stderr` would truncate a file.
         launch.environment.insert(PIPE_VARIABLE.to_owned(), "1".to_owned());
         if launch.private_tmp {
             launch.environment.insert(private_tmp::VARIABLE.to_owned(), "1".to_owned());
         }
-        // `server` differs from `program` if a shell starts the server.
+        // If a shell starts the server, `program` is the shell, and `launch.program` is the server's executable.
         let server = launch.program.map_or_else(|| program.clone(), PathBuf::from);
         let remedy =
             launch.install_hint.unwrap_or("Install it, or name its path in `target`".to_owned());
@@ -36,7 +36,7 @@ pub(crate) fn node_setup(plan: &Plan, probe: &NodeProbe, mut launch: Launch) -> 
     } else {
         (FaultControls::Options, None)
     };
-    let injections = || plan.faults.iter().map(|fault| &fault.act);
+    let planned_faults = || plan.faults.iter().map(|fault| &fault.act);
     Ok(NodeSetup {
         name: node.name.clone(),
         home: node.directory.clone(),
@@ -48,8 +48,8 @@ pub(crate) fn node_setup(plan: &Plan, probe: &NodeProbe, mut launch: Launch) -> 
         },
         files: launch.files,
         controls,
-        has_clock_faults: injections().any(|act| act.has_tag(FaultTag::SkewsClock)),
-        records_disk: injections().any(|act| act.records_disk),
-        has_disk_faults: injections().any(Act::intercepts_disk),
+        has_clock_faults: planned_faults().any(|act| act.has_tag(FaultTag::SkewsClock)),
+        records_disk: planned_faults().any(|act| act.records_disk),
+        has_disk_faults: planned_faults().any(Act::intercepts_disk),
     })
 }

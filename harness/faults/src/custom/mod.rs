@@ -1,7 +1,7 @@
 //! Lets other crates define faults, through the trait [`CustomFault`].
 //!
-//! Suites and plans keep the options of such a fault as plain data, so replay and shrinking need no code from the
-//! fault. Each injection parses the options into a new value of the fault's type.
+//! Suites and plans keep the options of such a fault as plain data. Replaying or minimizing a plan therefore needs no
+//! extra code from the fault's author. Each injection parses the options into a new value of the fault's type.
 
 mod options;
 
@@ -25,9 +25,9 @@ use super::prelude::*;
 /// handles the keys `every`, `at`, `after-operations`, `lasting`, `nodes` and `at-once`. It plans no kill or pause of
 /// the chosen nodes while the fault is active.
 ///
-/// `inject` or `heal` must return [`Evidence::effect`] as proof of an effect, or the verdict is `Unknown`.
-/// An error, or a call that exceeds `timeouts.startup`, is a harness failure and ends the run without a verdict. So if
-/// the server does not answer, return [`Evidence::default`] instead of an error. Other faults wait during a call.
+/// `inject` or `heal` must return [`Evidence::effect`] as proof of an effect, or the verdict is `Unknown`. If either
+/// fails or exceeds `timeouts.startup`, the run ends without a verdict. So if the server does not answer, return
+/// [`Evidence::default`] instead of an error. No other fault begins or ends while one of these methods runs.
 ///
 /// ```
 /// use harness::api::{CustomFault, Evidence, Injection};
@@ -82,7 +82,7 @@ pub trait CustomFault: DeserializeOwned + Send + 'static {
     /// Whether the fault calls [`partition`](cluster::Links::partition), which needs a packet filter.
     const CUTS_LINKS: bool = false;
 
-    /// Begins the fault. If none of the chosen nodes is running, neither method is called.
+    /// Begins the fault. If none of the chosen nodes is running, schism calls neither this nor `heal`.
     fn inject(&mut self, injection: Injection<'_>)
     -> impl Future<Output = Result<Evidence>> + Send;
 

@@ -9,7 +9,7 @@ use crate::Plan;
 use crate::schedule::PlannedFault;
 use crate::suite::Suite;
 
-/// Returns each configuration that `suite` passes through under `faults`, with its start time, the initial one first.
+/// Returns the initial configuration of `suite`, and then each one that `faults` switch to, with its start time.
 ///
 /// Some times are estimates. A fault that waits for a number of operations (`after-operations`) is placed at the latest
 /// time at which it may start. All steps of a scenario (a scripted sequence of faults) are placed at its start.
@@ -29,7 +29,7 @@ pub fn sequence(
     changes.sort_by_key(|(at, index, _)| (*at, *index));
     let mut current = Configuration::initial(suite);
     let mut sequence = vec![(Duration::ZERO, current.clone())];
-    // With a scenario, an invalid change is no error: its steps may never be reached, and a run skips such changes.
+    // A scenario may end before some steps, so an invalid change may never happen. If it does, the run skips it.
     let has_scenario = changes.iter().any(|(_, index, _)| faults[*index].act.scenario().is_some());
     for (at, index, change) in changes {
         current = match current.after(&change) {
@@ -44,25 +44,25 @@ pub fn sequence(
 
 /// Returns the active configuration at `time` of a run of `suite` with these faults.
 pub fn active_at(suite: &Suite, faults: &[PlannedFault], time: Duration) -> Configuration {
-    let before = faults.iter().filter(|fault| fault.at <= time).cloned().collect::<Vec<_>>();
-    let current = sequence(suite, &before).ok().and_then(|mut sequence| sequence.pop());
+    let begun = faults.iter().filter(|fault| fault.at <= time).cloned().collect::<Vec<_>>();
+    let current = sequence(suite, &begun).ok().and_then(|mut sequence| sequence.pop());
     current.map_or_else(|| Configuration::initial(suite), |(_, configuration)| configuration)
 }
 
 /// Returns the configuration at the end of a run. Only reconfigurations that began according to `history` count.
 pub fn at_end(plan: &Plan, history: &History) -> Configuration {
-    let mut windows = history.faults();
-    windows.retain(|window| window.begin.is_some());
-    windows.sort_by_key(|window| (window.begin, window.fault));
-    // A fault that is not in the plan was started by a scenario: the one that began last, as scenarios never overlap.
+    let mut fault_windows = history.faults();
+    fault_windows.retain(|window| window.begin.is_some());
+    fault_windows.sort_by_key(|window| (window.begin, window.fault));
+    // A fault that is not in the plan is a step of a scenario. Scenarios never overlap, so it belongs to the latest.
     let mut scenario = None;
-    let changes = windows.iter().filter_map(|window| {
+    let changes = fault_windows.iter().filter_map(|window| {
         if let Some(planned) = plan.faults.iter().find(|planned| planned.fault == window.fault) {
             scenario = planned.act.scenario().or(scenario);
             return planned.act.reconfiguration.clone();
         }
-        let index = window.evidence.get(FaultWindow::STEP)?.as_u64()?;
-        scenario?.steps.get(index as usize)?.fault()?.reconfiguration(&plan.suite)
+        let step_index = window.evidence.get(FaultWindow::STEP)?.as_u64()?;
+        scenario?.steps.get(step_index as usize)?.fault()?.reconfiguration(&plan.suite)
     });
     changes.fold(Configuration::initial(&plan.suite), |current, change| {
         // An impossible change is skipped at run time as well.

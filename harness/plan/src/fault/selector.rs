@@ -1,6 +1,7 @@
-//! Resolves node selectors, such as `n1`, `role:router` and `leader`, to node names. A *role* is a named node group,
-//! and a *scenario* is a scripted sequence of faults. A *state selector* such as `leader` is resolved at run time, as a
-//! position in the list [`NodeBindings::order`]. The parameter `path` is the YAML location that an error points to.
+//! Resolves node selectors, such as `n1`, `role:router` and `leader`, to node names. A *role* is a named node group.
+//!
+//! A *state selector* such as `leader` depends on the running cluster. The harness puts the nodes in a list, with the
+//! leader first, and each state selector picks positions in it: `leader` is the first node, `follower` the second.
 
 use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
@@ -33,13 +34,13 @@ pub enum NodeState {
     Follower,
     /// All nodes that do not lead.
     Followers,
-    /// All nodes except the first two of [`NodeBindings::order`].
+    /// All nodes except the first two of the list, so that `leader,follower` and `others` split the cluster.
     Others,
-    /// The first node of [`NodeBindings::order`]. Unlike `leader`, it also works on servers that have no leader.
+    /// The first node of the list. Unlike `leader`, it also works on servers that have no leader.
     First,
-    /// The second node of [`NodeBindings::order`].
+    /// The second node of the list.
     Second,
-    /// The node that became the leader in a scenario's last `await: new-leader` step.
+    /// The node elected during the last `await: new-leader` step of a *scenario*, a scripted sequence of faults.
     NewLeader,
 }
 
@@ -89,7 +90,7 @@ pub(crate) fn leader_role(selectors: &[String]) -> Option<&str> {
     })
 }
 
-/// Checks that the servers of `suite` have a leader.
+/// Checks that the servers of `suite` have a leader. `path` is the YAML location that an error points to.
 pub fn require_leader(suite: &Suite, path: &[PathSegment]) -> ValidationResult {
     if suite.cluster.supports(Capability::Leader) {
         return Ok(());
@@ -103,9 +104,9 @@ pub fn require_leader(suite: &Suite, path: &[PathSegment]) -> ValidationResult {
 pub struct NodeBindings {
     /// The nodes that `all` selects.
     pub all: Vec<String>,
-    /// The nodes that state selectors index into. If any selector refers to the leader, the leader is first.
+    /// The list from which state selectors pick. If any selector refers to the leader, the leader is first.
     pub order: Vec<String>,
-    /// How many nodes at the end of `order` are not `followers`, because their role (another shard) has its own leader.
+    /// How many nodes at the end of `order` belong to other shards. They have their own leader, so are not `followers`.
     pub other_role_node_count: usize,
     /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
@@ -114,7 +115,7 @@ pub struct NodeBindings {
 }
 
 impl NodeBindings {
-    /// Returns bindings in which the first node is the leader. If `selectors` name a role, only its nodes are ordered.
+    /// Returns bindings that assume that the first node leads. With `leader:ROLE`, `order` has only that role's nodes.
     pub fn new(all: Vec<String>, selectors: &[String], suite: &Suite) -> NodeBindings {
         // An unknown role is reported when its selector is resolved.
         let role = leader_role(selectors).and_then(|name| suite.nodes_of_role(name, &[]).ok());

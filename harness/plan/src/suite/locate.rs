@@ -1,7 +1,7 @@
 //! Finds the line and column of a path in a YAML document, for errors found after parsing.
 //!
-//! The parser reveals positions only in its errors. So `PathWalker` descends to the value, and `RejectAny`, a visitor
-//! that accepts nothing, provokes an error there. A map or list has the position of its first entry.
+//! The parser reveals positions only in its errors. So `PathWalker` descends to the value and parses it with
+//! `RejectAny`, a visitor that always fails. The parser locates a map or a list at its first entry.
 
 use std::fmt;
 

@@ -1,5 +1,6 @@
-//! The interface of a Dynamo-style database whose data placement the suite configures: with `keyspaces` (key prefixes
-//! with their own N, R and W) and `weights` (each node's share of the hash ring). The bundled store implements it.
+//! The interface of a Dynamo-style database, such as the bundled store, in which the suite decides where keys are
+//! stored. A *keyspace* is a key prefix with its own replica count (N) and read and write quorums (R, W). A node's
+//! *weight* is its share of the hash ring.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -22,7 +23,7 @@ pub trait Keyspaces: Sync {
     /// Returns the settings of each keyspace, for a report's header.
     fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String>;
 
-    /// Returns the N nodes that own `key`, without fallback replicas, in the order of Dynamo's preference list.
+    /// Returns the N nodes that own `key`, in ring order. Nodes that stand in for a failed owner are not included.
     fn primaries(&self, configuration: &Configuration, key: &str) -> Vec<String>;
 
     /// Reads the quorums and weights that `node` will use at its next start.
@@ -31,8 +32,7 @@ pub trait Keyspaces: Sync {
     /// Returns the text of the node's [`CONFIG_FILE`] after `edit`.
     fn edit_config(&self, node: &NodeContext, edit: ConfigEdit<'_>) -> Result<String>;
 
-    /// Asks these nodes for their load, from which the autoscaler decides to add or remove nodes. Empty if none
-    /// answers.
+    /// Asks `nodes` for their load, for the autoscaler. The result is empty if no node answers.
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, LoadSurvey>;
 }
 
@@ -42,7 +42,7 @@ pub trait Keyspaces: Sync {
 pub enum ConfigEdit<'a> {
     /// Sets quorums and weights.
     Apply(&'a Configuration),
-    /// Makes the node join, possibly in place of a dead member.
+    /// Makes the node join a running cluster. `replaces` names a dead member whose place it takes.
     Join { replaces: Option<&'a str> },
     /// Writes the current members into the file, so that the node can find its cluster after it has lost its disk.
     Members(&'a MembershipView, &'a Suite),

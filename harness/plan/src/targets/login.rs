@@ -1,4 +1,4 @@
-//! The key `login` of a target (a database under test): the credentials with which clients connect.
+//! The credentials with which clients connect to the database under test: the YAML key `login` in a suite's `target`.
 
 use compose::{Compose, Setting};
 use schemars::JsonSchema;
@@ -38,7 +38,7 @@ impl LoginSpec {
         self.password.is_some()
     }
 
-    /// Returns the credentials, after looking up values in the Docker Compose file or in the exports of `setup`.
+    /// Returns the credentials. A value may come from the Docker Compose file, or from the target's `setup` commands.
     pub fn resolve(&self, compose: Option<&Compose>) -> Result<Login, String> {
         let resolve = |key: &str, value: Option<&LoginValue>| match (value, compose) {
             (None, _) => Ok(None),

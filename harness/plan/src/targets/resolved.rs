@@ -21,9 +21,8 @@ pub struct ResolvedTarget {
 }
 
 impl ResolvedTarget {
-    /// Gets the metadata of `target` for a cluster of `nodes`. If it defines no node groups (nodes with the same role),
-    /// all nodes form one. Groups that are not under test, and so receive no faults, never serve the workload's
-    /// clients.
+    /// Gets the metadata of `target` for a cluster of `nodes`, and fills in defaults for its *node groups*: sets of
+    /// nodes with the same role. If the target defines none, all nodes form one group.
     pub fn new(target: Arc<dyn Target>, nodes: &[String]) -> ResolvedTarget {
         let mut info = target.describe(nodes);
         if info.groups.is_empty() {
@@ -31,6 +30,7 @@ impl ResolvedTarget {
         }
         for group in &mut info.groups {
             group.port.get_or_insert_with(|| info.ports[0]);
+            // A group that receives no faults is only a supporting service, so clients do not connect to it.
             group.serves_clients &= group.receives_faults();
         }
         ResolvedTarget { info, target }
@@ -54,7 +54,7 @@ impl ResolvedTarget {
         self.replicas()?.inspector()
     }
 
-    /// Returns the interface that tells which nodes store a key, if the suite's `keyspaces` and `weights` decide that.
+    /// Returns the interface that tells which nodes store a key. Only a target whose placement the suite sets has it.
     pub fn keyspaces(&self) -> Option<&dyn Keyspaces> {
         self.replicas()?.keyspaces()
     }
@@ -98,7 +98,7 @@ impl Deref for ResolvedTarget {
     }
 }
 
-/// The target that a suite last resolved. It is a field of the suite, so all caches compare equal to not affect `==`.
+/// Caches the target that a suite last resolved. All caches are equal, so this field of `Suite` does not affect `==`.
 #[derive(Default)]
 pub struct TargetCache(Mutex<Option<Arc<CacheEntry>>>);
 

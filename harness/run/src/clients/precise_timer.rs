@@ -33,24 +33,24 @@ impl PreciseTimer {
         Ok(PreciseTimer { timer, armed_deadline: None })
     }
 
-    /// Waits until `moment`. Returns at once if it has passed. This method is cancel-safe.
-    pub(crate) async fn wait_until(&mut self, moment: Instant) -> io::Result<()> {
-        poll_fn(|context| self.poll_until(context, moment)).await
+    /// Waits until `deadline`. Returns at once if it has passed. This method is cancel-safe.
+    pub(crate) async fn wait_until(&mut self, deadline: Instant) -> io::Result<()> {
+        poll_fn(|context| self.poll_until(context, deadline)).await
     }
 
-    /// Polls the timer, which is ready once `moment` has passed.
+    /// Polls the timer, which is ready once `deadline` has passed.
     pub fn poll_until(
         &mut self,
         context: &mut Context<'_>,
-        moment: Instant,
+        deadline: Instant,
     ) -> Poll<io::Result<()>> {
         loop {
-            let left = moment.saturating_duration_since(Instant::now());
-            if left.is_zero() {
+            let remaining = deadline.saturating_duration_since(Instant::now());
+            if remaining.is_zero() {
                 return Poll::Ready(Ok(()));
             }
-            if self.armed_deadline.replace(moment) != Some(moment) {
-                let it_value = Timespec::try_from(left).map_err(io::Error::other)?;
+            if self.armed_deadline.replace(deadline) != Some(deadline) {
+                let it_value = Timespec::try_from(remaining).map_err(io::Error::other)?;
                 let once = Itimerspec { it_interval: Timespec::default(), it_value };
                 timerfd_settime(self.timer.get_ref(), TimerfdTimerFlags::empty(), &once)?;
             }

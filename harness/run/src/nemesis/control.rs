@@ -1,5 +1,5 @@
 //! The protocol of the control socket, through which `schism ctl` injects faults into a *session*: a cluster that
-//! `schism up` keeps running. Requests are recorded as the steps of a *scenario* (a script of faults), for a replay.
+//! `schism up` keeps running. The requests are recorded as a *scenario* (a script of faults), so they can be replayed.
 //!
 //! A connection carries one call. The client sends the line `VERSION REQUEST`, with the request in JSON, and gets one
 //! line with a [`ControlReply`]. Closing the connection cancels the call. The server closes it when the session ends.
@@ -28,9 +28,9 @@ pub const PROTOCOL_VERSION: &str = "1";
 pub struct LiveSession {
     /// The control socket.
     pub listener: UnixListener,
-    /// The empty scenario from the session's plan. The recorded steps are appended to a copy of it.
+    /// A scenario without steps. A copy of it, with the session's steps appended, becomes the script for a replay.
     pub scenario: ScenarioAct,
-    /// The PID of the harness process in the sandbox, as seen from outside the sandbox's PID namespace.
+    /// This process runs in a PID namespace. This is its PID outside, which clients need to enter the nodes' network.
     pub outer_pid: u32,
     /// The command that the user runs against the cluster, with its secrets masked. Empty for an interactive shell.
     pub command: String,
@@ -41,7 +41,7 @@ pub struct LiveSession {
 /// The result of a session that has ended.
 #[derive(Default)]
 pub struct SessionOutcome {
-    /// The steps that repeat the session.
+    /// The recorded steps, from which the session can be replayed.
     pub recording: LiveRecording,
     /// The exit code of the user's command, if it has ended the session.
     pub exit_code: Option<u8>,
@@ -87,7 +87,7 @@ pub struct StepRequest {
     pub step: Value,
     /// How long the call may wait before it fails.
     pub timeout: Duration,
-    /// Whether the reply is delayed until restarted nodes answer, and commands and membership changes have finished.
+    /// Whether to reply only once the step has had its effect, for example once restarted nodes answer again.
     pub waits: bool,
 }
 
@@ -97,7 +97,7 @@ pub const ALL_FAULTS: &str = "all";
 /// The server's reply to a [`ControlRequest`].
 pub type ControlReply = Result<ControlAnswer, CallError>;
 
-/// The result of a call, for people and for programs.
+/// The result of a successful call, as text and as JSON.
 #[derive(Default, Serialize, Deserialize)]
 pub struct ControlAnswer {
     /// The output for a terminal.
@@ -126,7 +126,7 @@ pub struct ConnectionInfo {
     pub serving: Vec<String>,
     /// The absolute path of the run's files.
     pub run_directory: PathBuf,
-    /// How to enter the nodes' network namespace. `None`: the nodes are reached through userspace relays.
+    /// How to enter the nodes' network namespace. It is `None` if there is none, and TCP proxies link the nodes.
     pub network: Option<NetworkAccess>,
     /// The connection strings for database drivers, by the name of the environment variable that holds each.
     #[serde(default)]

@@ -1,8 +1,9 @@
 //! Records the four history events of a fault: begin requested, active, end requested, and ended. The last one holds
-//! the *evidence*, measurements that show whether it took effect. A fault's *act* says what it does to which nodes.
+//! the *evidence*, measurements that show whether it took effect. A `PlannedFault` is the input: its field `fault` is
+//! its number, and `act` says what it does to which nodes. A `FaultRecord` is the value of an event.
 
 use anyhow::Result;
-use checker::notes::{Fault, FaultBegin, FaultEnd, RunNote as _};
+use checker::notes::{Fault as FaultRecord, FaultBegin, FaultEnd, RunNote as _};
 use checker::{Event, FaultWindow, Kind};
 use plan::schedule::PlannedFault;
 
@@ -11,8 +12,8 @@ use crate::nemesis::fault::Evidence;
 
 impl FaultScheduler {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
-    pub(super) fn record_begin(&self, kind: Kind, mut fault: Fault) -> Result<()> {
-        // A fault that a scenario (a scripted sequence of faults) has started carries the label of its step.
+    pub(super) fn record_begin(&self, kind: Kind, mut fault: FaultRecord) -> Result<()> {
+        // In a scenario (a scripted sequence of faults), a step may have a label. Copy it to the fault that it starts.
         let step_evidence = self.step_evidence.get(&fault.number);
         if let Some(label) = step_evidence.and_then(|it| it.get(FaultWindow::LABEL)) {
             fault.evidence.get_or_insert_default().insert(FaultWindow::LABEL.into(), label.clone());
@@ -21,7 +22,7 @@ impl FaultScheduler {
     }
 
     pub(super) fn record_end_request(&self, fault: &PlannedFault) -> Result<()> {
-        let event = FaultEnd(fault_record(fault)).to_event(0);
+        let event = FaultEnd(fault_record(fault)).to_event(0); // The recorder sets the real time.
         Ok(self.recorder.record(&mut Event { kind: Kind::Invoke, ..event })?)
     }
 
@@ -29,7 +30,8 @@ impl FaultScheduler {
         let mut measured = evidence.notes().clone();
         measured.extend(self.step_evidence.get(&fault.fault).cloned().unwrap_or_default());
         let (evidence, took_effect) = (Some(measured), Some(evidence.shows_effect()));
-        self.recorder.record_note(&FaultEnd(Fault { evidence, took_effect, ..fault_record(fault) }))
+        let record = FaultRecord { evidence, took_effect, ..fault_record(fault) };
+        self.recorder.record_note(&FaultEnd(record))
     }
 
     /// Records that a requested fault never began, and why.
@@ -60,22 +62,22 @@ pub(super) fn describe_unrecovered(backlog: Option<&Result<u64, String>>) -> Str
 }
 
 /// Returns the fields that every event of a fault has.
-pub(super) fn fault_record(fault: &PlannedFault) -> Fault {
-    let owned = |side: &Vec<&str>| side.iter().map(ToString::to_string).collect();
-    Fault {
+pub(super) fn fault_record(fault: &PlannedFault) -> FaultRecord {
+    let to_names = |side: &Vec<&str>| side.iter().map(ToString::to_string).collect();
+    FaultRecord {
         number: fault.fault,
         kind: Some(fault.act.kind().to_owned()),
-        entry: Some(fault.spec as u64),
+        entry: Some(fault.spec as u64), // The index in the suite's `faults`.
         nodes: fault.act.nodes.clone(),
         description: Some(fault.act.to_string()),
-        sides: fault.act.sides().map(|sides| sides.iter().map(owned).collect()),
+        sides: fault.act.sides().map(|sides| sides.iter().map(to_names).collect()),
         evidence: None,
         took_effect: None,
     }
 }
 
 /// Describes a fault before its injection. A fault on the leader omits its nodes, which are not known until then.
-pub(super) fn request_record(fault: &PlannedFault) -> Fault {
+pub(super) fn request_record(fault: &PlannedFault) -> FaultRecord {
     let mut record = fault_record(fault);
     if fault.leader.is_some() {
         record.sides = None;

@@ -4,8 +4,8 @@
 //! Plan -setup::enter-> isolated network -run_cluster-> RunEnd -Pipeline::check-> reports and Verdict
 //! ```
 //!
-//! [`Pipeline::execute`] does all steps. Two callers run the steps separately: `schism run --record`, because it runs
-//! the cluster inside a VM, and the interactive `schism up`, because it forks between two steps.
+//! A `RunEnd` says how the cluster's run ended. [`Pipeline::execute`] does all steps. `schism run --record` calls them
+//! separately to run the cluster inside a VM, and `schism up` does so to fork between two steps.
 
 mod check;
 mod error_chain;
@@ -51,18 +51,18 @@ pub struct Pipeline<'a> {
     pub reproduce_command: &'a str,
     /// The time limit of the checkers.
     pub time_budget: Duration,
-    /// Whether this process is one run of a batch, whose parent process enforces the time limit.
+    /// Whether a batch of runs started this process. If so, a signal does not interrupt the checkers.
     pub is_child: bool,
     /// Receives the messages for the user.
     pub observer: &'a dyn RunObserver,
-    /// Called once the reports are written, even if the run was interrupted and then returns an error.
+    /// Called once the reports are written. An interrupted run calls it too, before returning its error.
     pub on_checked: &'a dyn Fn(&Summary, &[Finding]) -> Result<()>,
 }
 
 impl Pipeline<'_> {
     /// Runs the plan, checks its history, and writes the reports.
     ///
-    /// *Requires* a single-threaded process, because Linux lets no other process enter a new user namespace.
+    /// *Requires* a single-threaded process, because Linux forbids a multi-threaded one to enter a new user namespace.
     pub fn execute(&self, network_mode: NetworkMode) -> Result<Verdict> {
         let mode_name = setup::enter(self.plan, network_mode, self.observer)?;
         let progress = ProgressDisplay::new(self.plan.faults.len());
@@ -71,7 +71,7 @@ impl Pipeline<'_> {
     }
 }
 
-/// Runs the cluster until its history is complete or a signal arrives. With a `session`, the user requests the faults.
+/// Runs the cluster until its history is complete or a signal arrives. Only `schism up` has a `session`.
 pub fn run_cluster(
     plan: &Plan,
     directory: &RunDirectory,
@@ -89,7 +89,8 @@ pub fn run_cluster(
         result
     })
     .err();
-    let recorder = progress.recorder().filter(|_| progress.finish_history()); // `None` without a complete history
+    // `progress` also holds the history's recorder. Without a complete history, `origin` (its start time) is `None`.
+    let recorder = progress.recorder().filter(|_| progress.finish_history());
     RunEnd {
         network_mode,
         command_findings: None,

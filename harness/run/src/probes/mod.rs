@@ -1,9 +1,9 @@
 //! Checks at the end of a run that the cluster is available again. A *probe* is a read or update that the harness sends
 //! for this purpose, and retries until `timeouts.recovery`. The history records whether it succeeded.
 //!
-//! Probes follow the *final reads* of all data, because an update could hide a lost write, and a read could repair a
-//! replica. The checkers see a probe only if the clients have completed no operation of its *kind* (such as read or
-//! update) since the last fault. They see an update only if, in addition, the workload has no final reads.
+//! Probes run after the *final reads* of all data, because an update could hide a lost write, and a read could repair a
+//! replica. Probes are recorded as operations only if the clients have completed none of the same *kind* (such as read
+//! or update) since the last fault. If the workload has final reads, update probes are never recorded as operations.
 
 mod former_service;
 mod silent_nodes;
@@ -32,9 +32,10 @@ use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
 
 /// How many keys of each workload are read again, so that several sets of replicas take part.
 const REREAD_KEYS: usize = 8;
-/// How many more times each node is tried after the deadline, if the nodes have served clients since the faults.
+/// If the nodes have served clients since the faults, each is tried this many more times after the recovery timeout.
 const EXTRA_ROUNDS: usize = 8;
 
+/// Sends the probes of one workload. Its `sampler` draws new operations from the workload's generator.
 struct Prober<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,
@@ -47,11 +48,11 @@ struct Prober<'a, 'r> {
     sampler: OperationSampler,
     /// The nodes to probe, of which at least one must succeed.
     nodes: Vec<NodeEndpoint>,
-    /// The members that are not probed, because the workload's `placement` keeps its clients away from them.
+    /// The cluster members that are not probed, because the suite keeps this workload's clients away from them.
     excluded_nodes: Vec<NodeEndpoint>,
     /// The members that the workload's clients may use.
     client_nodes: BTreeSet<String>,
-    /// The nodes that got preparatory updates before their last probe of a function, such as a write before a `cas`.
+    /// The nodes that were sent updates to prepare for their last probe. For example, a `cas` needs an earlier write.
     prepared_nodes: BTreeSet<String>,
     /// The nodes that have not answered the probes of this or an earlier workload at all.
     silent_nodes: &'a mut BTreeSet<String>,
@@ -113,16 +114,17 @@ pub(crate) async fn probe_availability(
         if plan.suite.cluster.supports(Capability::Leader) {
             nodes.append(&mut others);
         }
-        // A script (a fixed list of operations) is used up by now, so `None` makes the sampler create a new generator.
+        // A plan's script (a fixed list of operations) is used up by now. Given `None`, the sampler makes a generator.
         let generator = plan.script.is_empty().then(|| Arc::clone(&generators[index]));
         let workload_history = WorkloadHistory::new(&*workload, history);
         let mut kinds = workload_history.kinds();
+        // If the clients happened to send no read or no update, find out whether the workload has such operations.
         for kind in [OperationKind::Read, OperationKind::Update] {
             if generator.is_some() && !kinds.contains(&kind) {
                 kinds.extend(OperationSampler::new(plan, index, None).sample_kinds_until(&kind));
             }
         }
-        // Without faults, and with every kind of operation still succeeding, only the silent nodes need a probe.
+        // If there were no faults and all kinds of operation still succeed, probe only nodes that have not answered.
         let stats = run.availability.stats_of(&*workload);
         let is_served = |kind| {
             workload_history.succeeded_after_faults(kind)

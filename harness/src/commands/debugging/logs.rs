@@ -69,7 +69,7 @@ fn parse_time(text: &str) -> Result<i64, String> {
 }
 
 pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
-    // Files with secrets may have been moved out of the run directory. If a copy still has them, read that copy.
+    // A run directory that is meant for sharing lacks the files with secrets. Prefer its complete copy, if one exists.
     let run = RunDirectory::open(&results::artifact::with_withheld_files(&arguments.run))
         .map_err(Failure::usage)?;
     // The scanner is unused: creating it registers the run's secrets, so that the printed operations mask them.
@@ -138,11 +138,11 @@ impl LogsArguments {
             let counterexamples = events.counterexamples(&findings);
             let count = counterexamples.len();
             let missing = || format!("there is no counterexample {number}: the run has {count}");
-            let anomaly = *counterexamples.get(number.get() - 1).with_context(missing)?;
-            filter.counterexample = Some(anomaly.clone());
+            let selected = *counterexamples.get(number.get() - 1).with_context(missing)?;
+            filter.counterexample = Some(selected.clone());
         }
-        (filter.from, filter.to, filter.all_operations) =
-            (self.from, self.to, self.operations || self.trace);
+        (filter.from, filter.to) = (self.from, self.to);
+        filter.all_operations = self.operations || self.trace;
         (filter.nodes, filter.key) = (self.node.clone(), self.key.clone());
         Ok(filter)
     }

@@ -26,6 +26,7 @@ pub(super) fn parse(call: &str, args: &[String], nodes: &[String]) -> Result<Val
     })
 }
 
+/// Parses the event that `await` waits for, such as `log PATTERN` or `leader:ROLE`.
 fn parse_event(event: &str, args: &[String]) -> Result<Value> {
     if let (Some((name @ ("leader" | "new-leader"), role)), []) = (event.split_once(':'), args) {
         return Ok(json!({ format!("{name}-of"): role }));
@@ -54,11 +55,12 @@ fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
             "`{kind}` is neither a call nor a fault; see `schism ctl --help` and `schism faults`"
         )
     })?;
-    // Arguments without `=` are groups of nodes. `partition n1,n2 n3` has two; `partition n1,n2` implies the rest.
+    // Each argument without `=` is a group of nodes. Given one group (`partition n1,n2`), the rest form the second.
     let (options, groups): (Vec<_>, Vec<_>) =
         args.iter().cloned().partition(|arg| arg.contains('='));
     let selected = selectors(&groups);
     let mut fields = json!({});
+    // `clients=true` cuts nodes off from the clients instead of from each other, so it takes no groups.
     let takes_groups =
         fault.has_option("groups") && !options.iter().any(|option| option == "clients=true");
     if groups.len() > 1 && takes_groups {

@@ -19,11 +19,11 @@ pub struct SweepSubject {
 /// Where R and W are set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum QuorumControl {
-    /// In the settings of each keyspace, if the target has keyspaces (`Capability::Placement`).
+    /// In the settings of each keyspace (a key prefix). Targets that have keyspaces report `Capability::Placement`.
     Keyspace,
     /// In each request.
     Request,
-    /// In the suite's variables `r` and `w`, so each setting needs a cluster of its own.
+    /// In the suite's variables `r` and `w`. Changing them requires a new cluster.
     Variables,
 }
 

@@ -1,6 +1,6 @@
-//! Schedules *isolated* final reads. Some targets cannot be asked for one node's own copy of the data, so the harness
-//! partitions every node from all others and reads then. A *miss* is expected data that a read did not return. A
-//! *round* is one batch of reads, and a [`ReadStage`] holds the rounds of one workload.
+//! Schedules *isolated* final reads, which check each node's own copy of the data after the faults. Some targets have
+//! no request for that copy, so the harness partitions every node from all others and then reads. A *miss* is expected
+//! data that a read did not return. A *round* is one batch of reads, and a *stage* is all rounds of one workload.
 //!
 //! ```text
 //! isolate, read, heal ── no miss ─────────────────────────────────────────────────────────> ordinary reads
@@ -59,7 +59,7 @@ pub(super) fn next_action(
         stages.iter().any(ReadStage::has_misses)
             && stages.iter().all(|stage| stage.missing_answer().is_none())
     };
-    let (awaited, until, is_past_deadline) = match cx.isolations[..] {
+    let (wait_reason, until, is_past_deadline) = match cx.isolations[..] {
         [.., active @ Isolation { ended: None, .. }] => {
             return Some(next_while_isolated(cx, stages, active, time));
         }
@@ -67,25 +67,26 @@ pub(super) fn next_action(
             ("the end of `background-work`", cx.deadlines.background_end, false)
         }
         [first] if needs_second_isolation() => {
-            if cx.repaired_at.is_some_and(|time| time <= first.began) {
+            // `repaired_at` is `None` if the replicas must converge without a repair.
+            if cx.repaired_at.is_some_and(|repaired_at| repaired_at <= first.began) {
                 return Some(FinalReadAction::Repair);
             }
             let limits = cx.deadlines.local_read_deadline();
-            let awaited = "the replicas to converge (`phases.quiesce`)";
-            (awaited, limits.deadline.min(limits.give_up_at), time >= limits.deadline)
+            let wait_reason = "the replicas to converge (`phases.quiesce`)";
+            (wait_reason, limits.deadline.min(limits.give_up_at), time >= limits.deadline)
         }
         _ => return None,
     };
     if time < until {
-        let cause = Some((awaited.to_owned(), until));
-        return Some(FinalReadAction::Wait(WaitRequest { until, awaited: cause }));
+        let awaited = Some((wait_reason.to_owned(), until));
+        return Some(FinalReadAction::Wait(WaitRequest { until, awaited }));
     }
-    Some(set_isolation(true, is_past_deadline))
+    Some(begin_isolation(is_past_deadline))
 }
 
-fn set_isolation(is_active: bool, is_past_deadline: bool) -> FinalReadAction {
+fn begin_isolation(is_past_deadline: bool) -> FinalReadAction {
     let mut note = ReadIsolation::default();
-    note.is_active = is_active;
+    note.is_active = true;
     note.is_due = is_past_deadline;
     FinalReadAction::Isolate(note)
 }
@@ -99,7 +100,8 @@ fn next_while_isolated(
 ) -> FinalReadAction {
     let answer_deadline = cx.deadlines.isolation_deadline(active.began);
     let is_first = cx.isolations.len() == 1;
-    // A stage is finished once one round has read all keys (not just a sample), or its retries have run out.
+    // Returns when a stage's next round may begin. Returns `None` once a round has read all keys, or the retries have
+    // run out. The second isolation reads only the stages that had a miss.
     let next_round_at = |stage: &ReadStage<'_>| match stage.last_round() {
         Some(last) if last.round.began >= active.began => {
             let is_complete = last.missing_answers.is_empty() && !last.round.note.is_sample;
@@ -111,17 +113,17 @@ fn next_while_isolated(
     };
     let unfinished: Vec<_> =
         stages.iter().filter_map(|stage| Some((next_round_at(stage)?, stage))).collect();
-    // A miss is a violation only in a round that begins after this time.
-    let strict_at = if active.is_past_deadline {
+    // A miss is a violation only in a round that begins after this time. In an early isolation, no round does.
+    let strict_after = if active.is_past_deadline {
         active.began
     } else {
         cx.deadlines.unreachable_deadline(time)
     };
     let ready = unfinished.iter().filter(|(until, _)| *until <= time);
-    let requests: Vec<_> = ready.map(|(_, stage)| stage.next_isolated_round(strict_at)).collect();
+    let reads: Vec<_> = ready.map(|(_, stage)| stage.next_isolated_round(strict_after)).collect();
     match unfinished.iter().map(|(until, _)| *until).min() {
-        None => set_isolation(false, false),
-        Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
+        None => FinalReadAction::Isolate(ReadIsolation::default()), // `is_active` is false: heal.
+        Some(_) if !reads.is_empty() => FinalReadAction::Read(reads),
         Some(until) => {
             let awaited = "the isolated nodes to answer (`timeouts.recovery`)".to_owned();
             FinalReadAction::Wait(WaitRequest { until, awaited: Some((awaited, answer_deadline)) })

@@ -27,6 +27,7 @@ pub(super) fn connection_info(session: &LiveSession, supervisor: &Supervisor<'_>
         let suite = &supervisor.run.plan.suite;
         let addresses = supervisor.cluster.addresses();
         let hosts_file = supervisor.cluster.hosts_file.clone();
+        // A *spare* is a node that is not a member of the cluster, but may join it later.
         let mut serving = suite.client_nodes();
         serving.retain(|node| !supervisor.cluster.is_spare(node));
         anyhow::Ok(serde_json::to_value(ConnectionInfo {
@@ -46,7 +47,7 @@ pub(super) fn connection_info(session: &LiveSession, supervisor: &Supervisor<'_>
     Ok(ControlAnswer { text: String::new(), json })
 }
 
-/// Returns connection strings for the current members. Leaders come first, for strings that hold only one address.
+/// Returns connection strings for the current members. Leaders come first, because some strings hold only one address.
 fn connection_strings(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
     let suite = &cluster.plan.suite;
     let mut cx = cluster.node_contexts(&suite.node_names()[..1]).remove(0);
@@ -63,11 +64,12 @@ pub(super) fn status(
     faults: ControlAnswer,
 ) -> impl Future<Output = ControlAnswer> + use<> {
     let names = supervisor.run.plan.suite.node_names();
-    let width = names.iter().map(String::len).max().unwrap_or_default();
+    let name_width = names.iter().map(String::len).max().unwrap_or_default();
     let mut queries = Vec::new();
     for name in &names {
         let stopped = why_not_running(supervisor, name);
-        queries.push(node_status(supervisor.cluster.nodes()[name].probe.clone(), stopped, width));
+        let handle = supervisor.cluster.nodes()[name].probe.clone();
+        queries.push(node_status(handle, stopped, name_width));
     }
     let queries = join_all(queries);
     async move {
@@ -99,24 +101,23 @@ fn why_not_running(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'stat
 }
 
 async fn node_status(
-    probe: NodeProbe,
+    handle: NodeProbe,
     stopped: Option<&'static str>,
-    width: usize,
+    name_width: usize,
 ) -> ControlAnswer {
-    let is_up = stopped.is_none() && probe.check_ready(NODE_TIMEOUT).await.is_ok();
+    let is_up = stopped.is_none() && handle.check_ready(NODE_TIMEOUT).await.is_ok();
     let state = stopped.unwrap_or(if is_up { "up" } else { "unavailable" });
     let is_leader = is_up
-        && probe.target.supports(Capability::Leader)
-        && probe.role(NODE_TIMEOUT).await.is_ok_and(|role| role.leads);
-    let view = match probe.target.inspector().filter(|_| is_up) {
-        Some(inspector) => inspector.peer_view(&probe.node, NODE_TIMEOUT).await.ok(),
+        && handle.target.supports(Capability::Leader)
+        && handle.role(NODE_TIMEOUT).await.is_ok_and(|role| role.leads);
+    let view = match handle.target.inspector().filter(|_| is_up) {
+        Some(inspector) => inspector.peer_view(&handle.node, NODE_TIMEOUT).await.ok(),
         None => None,
     };
-    let name = &probe.node.name;
-    let address = probe.node.address;
-    let group = probe.node.group();
-    // A group with `ready_made` runs a target of its own. Each node's group is then shown, to tell the leaders apart.
-    let groups = probe.node.groups.iter().filter(|it| it.receives_faults());
+    let (name, address, group) = (&handle.node.name, handle.node.address, handle.node.group());
+    // A node group with `ready_made` set is a separate cluster, such as an etcd next to the database, and may have its
+    // own leader. If there is such a group, show each node's group, to tell the leaders apart.
+    let groups = handle.node.groups.iter().filter(|it| it.receives_faults());
     let role = match groups.clone().map(|it| it.name.len()).max() {
         Some(width) if groups.clone().any(|it| it.ready_made.is_some()) => {
             format!("{:width$}  ", group.name)
@@ -126,7 +127,7 @@ async fn node_status(
     let leader = if is_leader { "leader " } else { "" };
     let peers = view.as_ref().map_or_default(ToString::to_string);
     ControlAnswer {
-        text: format!("{name:width$}  {role}{address:16}  {state:11}  {leader}{peers}"),
+        text: format!("{name:name_width$}  {role}{address:16}  {state:11}  {leader}{peers}"),
         json: json!({
             "name": name, "address": address, "state": state, "leader": is_leader, "peers": view,
             "role": Some(&group.name).filter(|name| !name.is_empty()),

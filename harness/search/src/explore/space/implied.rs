@@ -1,8 +1,8 @@
-//! Derives further faults that `schism explore` may inject into a user's suite (`original`). Fault A implies fault B if
-//! a server that tolerates A must also tolerate B, so that a violation under B is still a real bug. Tolerating any
-//! partition implies tolerating delayed packets and paused peers. Tolerating a kill at any time implies tolerating one
-//! at a file operation. A fault that destroys data is implied only by a fault of its own kind. A fault on named nodes
-//! implies nothing, because other nodes may not tolerate it. One on the leader does, because any node may lead.
+//! Derives further faults that `schism explore` may inject into a user's suite (`original`).
+//!
+//! Fault A *implies* fault B if a server that tolerates A must also tolerate B. A violation under B is then a real bug.
+//! For example, a partition implies delayed packets and paused peers, and a kill implies a kill at a file operation. A
+//! fault implies others only if it may hit any node. That includes a fault on the leader, because any node may lead.
 
 use std::cmp::Reverse;
 
@@ -18,7 +18,8 @@ use super::faults::{self, FaultCandidate};
 use super::{Choices, SearchSpace, clients, parse_entry};
 
 /// Returns the faults that `suite`, a generated variant of `original`, may use: those of `original`, and the target's
-/// admin commands. Some are replaced by a fault that they imply, because injecting both could take down too many nodes.
+/// admin commands. `choices`, the source of named random choices, may replace a fault by one that it implies. The
+/// implied fault is never added next to it, because both together could take down too many nodes.
 pub(super) fn draw_candidates(
     space: &SearchSpace,
     original: &Suite,
@@ -35,10 +36,10 @@ pub(super) fn draw_candidates(
         }
     }
     let numbered = candidates.iter_mut().enumerate();
-    for (index, candidate) in numbered.filter(|(_, own)| own.spec.targets_random_nodes()) {
+    for (index, candidate) in numbered.filter(|(_, it)| it.spec.targets_random_nodes()) {
         let suite_with_only_this =
             Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
-        let mut implied = faults::catalogue();
+        let mut implied = faults::catalogue(); // Starts as all presets of all faults.
         implied.retain(|other| {
             other.spec.kind() != candidate.spec.kind()
                 && other.spec.timing().every.is_some()
@@ -66,7 +67,7 @@ pub(super) fn is_implied(fault: &FaultSpec, original: &Suite) -> bool {
 /// Returns the faults that `original` would also need in order to imply `fault`, as text such as "`wipe`".
 pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String> {
     let components = original.faults.iter().flat_map(component_faults);
-    let tolerated = components.filter(|own| may_hit_any_node(own, original)).collect_vec();
+    let tolerated = components.filter(|spec| may_hit_any_node(spec, original)).collect_vec();
     // Of each kind, keep the fault that hits the most nodes, because it implies the others.
     let needed =
         component_faults(fault).into_iter().sorted_by_key(|part| Reverse(blast_radius(part) as u8));
@@ -77,13 +78,13 @@ pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String>
         }
         let kinds = implying_kinds(part);
         let at_once = blast_radius(part);
-        let implies = |own: &&FaultSpec| {
-            // A crash of more nodes at once can lose what replication would have kept.
-            kinds.contains(&own.kind())
-                && (own.kind() == "partition" || blast_radius(own) as u8 >= at_once as u8)
+        let implies_part = |existing: &&FaultSpec| {
+            // The existing fault must hit at least as many nodes, because a larger crash can lose more replicas.
+            kinds.contains(&existing.kind())
+                && (existing.kind() == "partition" || blast_radius(existing) as u8 >= at_once as u8)
         };
         let kind = kinds[0];
-        (!tolerated.iter().any(implies)).then(|| match json!(at_once).as_str() {
+        (!tolerated.iter().any(implies_part)).then(|| match json!(at_once).as_str() {
             Some(amount) if !at_once.is_one() => format!("`{kind}` with `at-once: {amount}`"),
             _ => format!("`{kind}`"),
         })
@@ -91,7 +92,7 @@ pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String>
     lacking.unique().collect()
 }
 
-/// Returns the kinds of faults that each imply `fault`. The first is the one that messages suggest.
+/// Returns the kinds of faults that each imply `fault`. Error messages suggest the first.
 fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
     let (crash, disk) = (fault.options::<CrashPoint>(), fault.options::<Disk>());
     if crash.is_some_and(|crash| crash.by == Some(CrashKind::PowerLoss))
@@ -104,7 +105,7 @@ fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
         "pause" => vec!["partition", "pause"],
         "kill" | "crash-point" => vec!["kill", "power-loss"],
         "restart" => vec!["kill", "power-loss", "restart"],
-        kind => vec![kind],
+        kind => vec![kind], // For example, a fault that destroys data is implied only by its own kind.
     }
 }
 
@@ -132,7 +133,7 @@ fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
         || selectors.iter().any(|selector| selector == "leader") && original.tested_groups().len() == 1
 }
 
-/// Returns how much of the whole cluster `fault` hits at once. Its own `at-once` counts only among its `nodes`.
+/// Returns how much of the whole cluster `fault` hits at once. `at-once: all` with `nodes: followers` is a majority.
 fn blast_radius(fault: &FaultSpec) -> AtOnce {
     let CommonOptions { nodes, at_once, .. } = fault.common();
     let selects = |selector: &str| nodes.iter().any(|word| word == selector);

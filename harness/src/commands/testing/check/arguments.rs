@@ -156,7 +156,7 @@ fn parse_value(text: &str) -> Result<Value, String> {
         return Ok(Value::Nil);
     }
     match serde_json::from_str(text) {
-        Ok(Value::Note(_)) => Err("a register holds a value, not a map".to_owned()),
+        Ok(Value::Note(_)) => Err("a register holds a value, not a map".to_owned()), // A JSON object.
         Ok(value) => Ok(value),
         Err(_) if text.starts_with(':') => Ok(Value::Literal(text.to_owned())),
         // An integer that is not valid JSON, such as 007, is taken as a string.
