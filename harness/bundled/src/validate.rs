@@ -10,7 +10,8 @@ use store::config::Quorum;
 use store::peer::gossip::GOSSIP_EVERY_MS;
 use workloads::{Datatype, WorkloadSpec};
 
-/// The minimum of `hint-age`, and of `reap-every`: the interval of tombstone collection, which contacts every node.
+/// The minimum of `hint-age` (how long a write is kept for an unreachable replica) and of `reap-every` (how often
+/// tombstones are collected, which contacts every node).
 const TIMER_MIN: Duration = Duration::from_millis(10);
 
 pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
@@ -54,9 +55,8 @@ pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
     }
     validate_atomicity(suite)?;
     validate_expiry(suite)?;
-    let placement_check = Configuration::initial(suite).check();
-    placement_check
-        .map_err(|reason| reason.into_validation_error(yaml_path!["cluster", "keyspaces"]))
+    let quorum_check = Configuration::initial(suite).check();
+    quorum_check.map_err(|reason| reason.into_validation_error(yaml_path!["cluster", "keyspaces"]))
 }
 
 /// Rejects the workload option `expiry` (keys with a time to live) on a keyspace that does not support it.
@@ -85,6 +85,7 @@ fn validate_atomicity(suite: &Suite) -> Result<(), ValidationError> {
             Datatype::Register => info.operations.contains(&Function::Cas),
             other => matches!(other, Datatype::Counter | Datatype::Lock),
         };
+        // A single node needs no consensus, unless the policy `siblings` keeps concurrent writes side by side.
         let is_atomic = suite.cluster.keyspaces.get(info.keyspace).is_none_or(|keyspace| {
             keyspace.policy == Policy::Consensus
                 || (suite.cluster.nodes == 1 && keyspace.policy != Policy::Siblings)

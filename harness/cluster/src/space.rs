@@ -56,7 +56,7 @@ fn is_out_of_space(error: &io::Error) -> bool {
 pub struct DiskSpaceWatch {
     directory: PathBuf,
     checked_at: Option<Instant>,
-    log_lengths: BTreeMap<String, u64>,
+    scanned_log_bytes: BTreeMap<String, u64>,
     full: Option<DiskFull>,
 }
 
@@ -78,7 +78,7 @@ impl DiskSpaceWatch {
         Some(if lacks_inodes { 0 } else { bytes })
     }
 
-    /// Whether a test write fails for lack of space. It may succeed with no free bytes, if root uses reserved blocks.
+    /// Whether a test write fails for lack of space. Zero free bytes do not prove that: root can use reserved blocks.
     fn refuses_write(&self) -> bool {
         let file = tempfile::tempfile_in(&self.directory);
         file.and_then(|mut file| file.write_all(&vec![1; TEST_WRITE_BYTES]))
@@ -87,7 +87,7 @@ impl DiskSpaceWatch {
 }
 
 impl Cluster {
-    /// Fails if the disk is full, or was at an earlier call. Checks at most every `POLL_INTERVAL`, unless `is_urgent`.
+    /// Fails if the disk is full, or was at an earlier call. Unless `is_urgent`, checks once per `POLL_INTERVAL`.
     pub(super) fn check_space(&mut self, is_urgent: bool) -> Result<(), DiskFull> {
         let is_due = is_urgent
             || self.disk_space.checked_at.is_none_or(|last| last.elapsed() >= POLL_INTERVAL);
@@ -109,7 +109,7 @@ impl Cluster {
         for (name, node) in self.nodes.iter().filter(|(_, node)| !node.runner.is_remote()) {
             let length = node.log_length();
             let start =
-                self.disk_space.log_lengths.insert(name.clone(), length).unwrap_or_default();
+                self.disk_space.scanned_log_bytes.insert(name.clone(), length).unwrap_or_default();
             if length != start {
                 let text = node.log_since(start).to_ascii_lowercase();
                 let reports_full = ENOSPC_MESSAGES.iter().any(|message| text.contains(message));
@@ -121,7 +121,7 @@ impl Cluster {
         let is_injected = self
             .nodes
             .values_mut()
-            .any(|node| node.disk_fault_counts().is_ok_and(|hits| hits.full > 0));
+            .any(|node| node.disk_fault_counts().is_ok_and(|counts| counts.full > 0));
         let free_mib = free_bytes >> 20;
         (!is_injected).then(|| {
             format!("{node_name} has logged that it has no space, and {free_mib} MiB are free")

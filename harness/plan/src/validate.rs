@@ -23,13 +23,15 @@ pub fn validate(plan: &Plan) -> ValidationResult {
         if !fault_numbers.insert(number) {
             bail_at!(yaml_path!["faults", index, "fault"], "duplicate fault number {number}");
         }
+        // A fault aimed at the leader names a placeholder node, because the real leader is known only at run time.
         planned.validate_leader(&plan.suite, yaml_path!["faults", index])?;
+        // The *act* is the concrete injection, such as which nodes to kill.
         planned.act.validate(&plan.suite, yaml_path!["faults", index, "act"])?;
         validate_times(plan, index, planned)?;
     }
     // Some faults change keyspace settings at run time. Apply them in order, and check that each result is valid.
-    configuration::sequence(&plan.suite, &plan.faults).map_err(|(index, why)| {
-        why.into_validation_error(yaml_path![
+    configuration::sequence(&plan.suite, &plan.faults).map_err(|(index, reason)| {
+        reason.into_validation_error(yaml_path![
             "faults",
             index,
             "act",

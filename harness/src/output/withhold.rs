@@ -9,8 +9,8 @@ use store_cli::Failure;
 
 use super::console::print_error;
 
-/// Masks secrets in the logs in `results`. Other files with secrets are moved out, unless `include_secrets` is set.
-/// They normally go below `runs`, the local directory for runs, which CI does not upload.
+/// Masks secrets in the logs in `results`. Unless `include_secrets` is set, other files with secrets are moved to a
+/// private directory. That is normally below `runs`, the local directory for runs, which CI does not upload.
 pub(crate) fn withhold_secrets(
     results: &Path,
     runs: &Path,

@@ -34,15 +34,16 @@ pub(super) struct ComposeTarget {
     /// The target built from `config`, with a role (a named group of nodes) for each group of services.
     inner: YamlTarget,
     /// The nodes that have ever listened on a TCP port. After a restart they must listen again to count as ready.
-    listeners: Mutex<Vec<String>>,
+    nodes_seen_listening: Mutex<Vec<String>>,
 }
 
 impl ComposeTarget {
     pub(super) fn new(compose: &Compose, config: &Description) -> ValidationResult<ComposeTarget> {
         reject_launch_keys(config)?;
         let project = Arc::clone(compose.project());
-        let has_one_leader = config.client.is_some() || config.leader.is_some();
-        let roles = project.roles(has_one_leader);
+        // If the suite names a client or a leader, servers with the same image are taken to be replicas in one role.
+        let groups_servers_by_image = config.client.is_some() || config.leader.is_some();
+        let roles = project.roles(groups_servers_by_image);
         let mut client_roles =
             roles.iter().filter(|role| config.client.is_some() && role.serves_clients);
         if let Some(role) = client_roles.find(|role| config.port.or(role.port).is_none()) {
@@ -63,20 +64,20 @@ impl ComposeTarget {
         Ok(ComposeTarget {
             project,
             config: config.clone(),
-            listeners: Mutex::default(),
+            nodes_seen_listening: Mutex::default(),
             inner: YamlTarget::new(&description, None)?,
         })
     }
 
-    /// Without a `healthcheck`, a node that declares a port, or has listened before, is ready only when it listens.
+    /// Checks the readiness of a node without a `healthcheck`. It must listen if it declares a port or listened before.
     fn check_listening(&self, name: &String, is_listening: bool) -> Result<()> {
         let container = self.project.container(name);
-        let mut listeners = self.listeners.lock().unwrap_or_else(PoisonError::into_inner);
-        if is_listening && !listeners.contains(name) {
-            listeners.push(name.clone());
+        let mut seen = self.nodes_seen_listening.lock().unwrap_or_else(PoisonError::into_inner);
+        if is_listening && !seen.contains(name) {
+            seen.push(name.clone());
         }
         let must_listen =
-            container.kind.is_node() && (container.port.is_some() || listeners.contains(name));
+            container.kind.is_node() && (container.port.is_some() || seen.contains(name));
         ensure!(
             is_listening || !must_listen,
             "it has no `healthcheck`, and listens on no TCP port"
@@ -89,6 +90,7 @@ impl ComposeTarget {
     }
 }
 
+/// Rejects the keys of `target` that say how to start a node, because the Compose file decides that.
 fn reject_launch_keys(config: &Description) -> ValidationResult {
     let keys = [
         ("like", config.like.is_some()),
@@ -113,7 +115,7 @@ fn reject_launch_keys(config: &Description) -> ValidationResult {
     .help("to change how services run, name a further Compose file in `compose.overrides`"))
 }
 
-fn with_service(launch: Launch, service: Service) -> Launch {
+fn apply_service_settings(launch: Launch, service: Service) -> Launch {
     let restart = match service.restart {
         Restart { attempts: 0, .. } => RestartPolicy::Never,
         Restart { always: true, .. } => RestartPolicy::Always,
@@ -175,7 +177,7 @@ impl Target for ComposeTarget {
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
         // An earlier cluster of the same suite may have seen the node listen.
-        self.listeners
+        self.nodes_seen_listening
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .retain(|name| *name != node.name);
@@ -191,7 +193,7 @@ impl Target for ComposeTarget {
             // An entrypoint reads the files `leader` and `wiped` in this directory to decide how to rejoin.
             environment.insert("SCHISM_HOME".to_owned(), node.directory.display().to_string());
         }
-        let launch = with_service(self.inner.launch(plan, node)?, service);
+        let launch = apply_service_settings(self.inner.launch(plan, node)?, service);
         Ok(Launch {
             host_names: container.host_names(),
             environment,

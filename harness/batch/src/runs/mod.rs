@@ -36,7 +36,7 @@ use crate::executor::{Cancelled, Executor, Job, ProcessOutput};
 
 const UNFINISHED_RUN_MESSAGE: &str = "The run did not finish, and was not checked.";
 /// To bound the record's size, only this many runs of each status (such as invalid) keep their counterexample in it.
-/// A run that shows a new kind of failure keeps its counterexample until twice this number is reached.
+/// The limit is twice as high for a run that shows a new kind of failure.
 const COUNTEREXAMPLES_MAX: usize = 50;
 /// After this many harness errors in a row in runs on remote hosts, a host is assumed to be down.
 const HOST_ERRORS_MAX: usize = 5;
@@ -63,7 +63,7 @@ pub struct Batch {
 pub struct BatchSuite {
     /// The parsed suite.
     pub suite: Suite,
-    /// Its file, unless it is embedded.
+    /// Its file, or `None` if the suite is built into the program.
     pub file: Option<String>,
     /// The command that runs it, without `--seed`.
     pub command: String,
@@ -92,13 +92,13 @@ pub enum BatchEvent<'e> {
 }
 
 impl Batch {
-    /// Runs the batch until it is complete or stopped, and adds each run to the record. `compare_run` compares a run
-    /// with its snapshot (golden file) while the run's files exist, and may change its status.
-    /// Fails, and stops the active runs, if the record cannot be saved or the remote hosts are down.
+    /// Runs the batch until it is complete or stopped, and adds each run to the record. `compare_with_snapshot`
+    /// compares a run with its golden file before the run's files are deleted, and may change its status. Fails, and
+    /// stops the active runs, if the record cannot be saved or the remote hosts are down.
     pub fn execute(
         &self,
         recorder: &mut BatchRecorder,
-        compare_run: &dyn Fn(&mut Run) -> Result<()>,
+        compare_with_snapshot: &dyn Fn(&mut Run) -> Result<()>,
         on_event: &dyn Fn(BatchEvent<'_>),
     ) -> Result<()> {
         recorder.invocation.selection = Some(self.selection.clone());
@@ -109,7 +109,7 @@ impl Batch {
         let tasks = planned.into_iter().map(|(suite, seed)| {
             let run = self.unfinished_run(suite, seed);
             recorder.borrow_mut().add(run.clone());
-            // If saving fails, the run stays listed as not started. The save at its end reports a lasting error.
+            // A failed save can be ignored here. The record is saved again when the run ends, which reports errors.
             let _ = recorder.borrow().save();
             on_event(BatchEvent::RunStarted(&run));
             run
@@ -123,7 +123,7 @@ impl Batch {
                 let is_host_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
                 host_errors = if is_host_error { host_errors + 1 } else { 0 };
                 recorder.invocation.runs[index] = run;
-                let compared = compare_run(&mut recorder.invocation.runs[index]);
+                let compared = compare_with_snapshot(&mut recorder.invocation.runs[index]);
                 self.finish_run(recorder, index).and(compared)?;
                 on_event(BatchEvent::RunEnded(&recorder.invocation.runs[index]));
                 ensure!(

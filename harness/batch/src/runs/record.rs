@@ -1,5 +1,5 @@
-//! Reads and writes the *record* `batch.json`. It lists each invocation of `schism` under `calls`, with the suites and
-//! seeds that it was asked to run, and their results. The keys in the first line below are computed on each write.
+//! Reads and writes `batch.json`, the *record* of a batch. Its key `calls` lists each invocation of `schism`, with the
+//! suites, seeds and results. Summary keys such as `verdict` and `totals` are recomputed on each write.
 //!
 //! ```text
 //! { "format": 5, "verdict": "invalid", "totals": { "invalid": 1, … }, …
@@ -46,8 +46,8 @@ impl BatchRecord {
     pub(crate) const RECORD_AND_REPORT_FILES: [&str; 3] =
         [BatchRecord::FILE, Report::JUNIT, Report::MARKDOWN];
 
-    /// Parses a record that was read from `directory`. Its run directories are looked up there, and not at their
-    /// recorded paths, because it may come from another machine.
+    /// Parses a record that was read from `directory`. The record may come from another machine, so its runs'
+    /// directories are looked up below `directory`. The runs of a merged record get no directories.
     pub fn parse(text: &str, directory: &Path) -> Result<BatchRecord> {
         #[derive(Deserialize)]
         struct Version {
@@ -86,7 +86,7 @@ impl BatchRecord {
         self.unread.dedup();
     }
 
-    /// Adds the merged results of `schism explore`, and marks their test cases as coming from that command.
+    /// Adds the merged results of `schism explore`, and labels their entries in the reports with that command.
     pub fn add_exploration(&mut self, mut exploration: MergedExploration) {
         for case in &mut exploration.cases {
             case.command = Some("explore".to_owned());
@@ -119,13 +119,13 @@ impl BatchRecord {
         serde_json::to_string_pretty(&file).context("failed to encode the record")
     }
 
-    /// Atomically writes the record and its JUnit and Markdown reports to `directory`, each if `wanted` accepts it.
-    pub fn save(&self, directory: &Path, wanted: impl Fn(&str) -> bool) -> Result<()> {
+    /// Atomically writes the record and its JUnit and Markdown reports to `directory`. Skips unwanted file names.
+    pub fn save(&self, directory: &Path, is_wanted: impl Fn(&str) -> bool) -> Result<()> {
         let report = self.report();
         let junit = report.junit().context("failed to save the reports")?;
         let texts = [self.to_json(&report)? + "\n", junit, report.markdown()];
         let files = BatchRecord::RECORD_AND_REPORT_FILES.into_iter().zip(texts);
-        for (name, text) in files.filter(|(name, _)| wanted(name)) {
+        for (name, text) in files.filter(|(name, _)| is_wanted(name)) {
             results::write_report(&directory.join(name), text.as_bytes())
                 .context("failed to save the result")?;
         }

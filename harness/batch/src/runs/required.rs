@@ -10,15 +10,14 @@ use super::invocation::{Invocation, InvocationEnd};
 use super::record::BatchRecord;
 use super::selection::Shard;
 
-/// Makes `report` invalid if a required failure occurred in no run of `record`, whose `calls` are the invocations of
-/// `schism`. If the report has not passed, or covers only one shard (one machine's part of the runs), it only gets a
-/// note, because a missing run might have shown the failure.
+/// Makes `report` invalid if a required failure occurred in no run of `record`. Some reports only get a note, because a
+/// missing run might have shown the failure: those that have not passed, and those of one CI job's share of the runs.
 pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report) {
-    let explored = record.explorations.iter().flat_map(|merged| &merged.cases);
+    let explored_runs = record.explorations.iter().flat_map(|merged| &merged.cases);
     let mut missing =
-        missing_failures(record.calls.iter().flat_map(|call| &call.runs).chain(explored));
-    // An invocation that ran all its runs must show each failure itself, even if another one in `record` did.
-    for invocation in record.calls.iter().filter(|call| is_complete_and_unsharded(call)) {
+        missing_failures(record.calls.iter().flat_map(|call| &call.runs).chain(explored_runs));
+    // `calls` are the invocations of `schism`. A complete one must show each failure itself, even if another one did.
+    for invocation in record.calls.iter().filter(|call| has_passed_whole_batch(call)) {
         missing.extend(missing_failures(invocation.runs.iter()));
     }
     let has_passed_all_runs = report.shard.is_none()
@@ -37,8 +36,8 @@ pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report)
     }
 }
 
-/// Whether `invocation` is not a shard, ran to completion, and had only successful runs.
-fn is_complete_and_unsharded(invocation: &Invocation) -> bool {
+/// Whether `invocation` ran a whole batch, not just one CI job's share (a shard), and all its runs succeeded.
+fn has_passed_whole_batch(invocation: &Invocation) -> bool {
     invocation.shard() == Shard::UNSHARDED
         && invocation.ending == InvocationEnd::Complete
         && invocation.runs.iter().all(|run| run.status.is_success())

@@ -1,5 +1,5 @@
-//! The settings of a benchmark's load, shared by its YAML file and the command line. A *step* measures one request
-//! rate, and a *spike* briefly raises that rate. A *gate* fails a CI job if the results are worse than a baseline.
+//! The settings of a benchmark's load, shared by its YAML file and the command line. A benchmark runs in *steps*, each
+//! at one request rate. A *spike* briefly raises that rate. A *gate* fails a CI job on results worse than a baseline.
 
 use std::fmt;
 use std::time::Duration;
@@ -105,8 +105,8 @@ fn thresholds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Threshol
     ThresholdsVisitor { prefix: String::new() }.deserialize(deserializer)
 }
 
-/// Deserializes a map such as `{ p99: 20ms, during: { p99: 1s } }`, where `prefix` is the enclosing period (`during.`).
-/// Values are parsed inside the visitor, so that an error has the map's line number.
+/// Deserializes a map such as `{ p99: 20ms, during: { p99: 1s } }`. A nested map limits one `Period`, here the time
+/// during faults, and is read with `prefix` set to `during.`. Parsing inside the visitor gives errors a line number.
 struct ThresholdsVisitor {
     prefix: String,
 }

@@ -14,8 +14,8 @@ use crate::definition::Benchmark;
 
 /// Pause before a lost connection is opened again, so that a dead server costs no CPU time.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
-/// The timeout of a reconnect is the request timeout, but at least this. It is kept short because, after a partition
-/// heals, a new attempt succeeds at once, whereas an old one waits for TCP to retransmit its SYN.
+/// A reconnect times out after the request timeout, but no sooner than this. A short timeout helps after a partition
+/// heals: a new attempt succeeds at once, whereas an old one waits for TCP to retransmit its SYN.
 const RECONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// After this much idle time, a connection is checked before use, because its server may have closed it.
 const RECHECK_AFTER_IDLE: Duration = Duration::from_millis(10);
@@ -24,7 +24,8 @@ const UNREACHABLE_AFTER: Duration = Duration::from_millis(500);
 
 /// Supplies operations to connections, and receives their results. An operation is *due* at its scheduled send time.
 pub(super) trait OperationSource {
-    /// Returns the next due operation, if any, for a connection to `node` that could have sent it since `free_since`.
+    /// Returns the next due operation, if any, for a connection to `node`. The connection has had room for it since
+    /// `free_since`, so any delay after that time is the load generator's, not the server's.
     fn next_operation(
         &mut self,
         node: usize,
@@ -48,7 +49,6 @@ pub(super) trait OperationSource {
     fn is_over(&self, now: Instant) -> bool;
 }
 
-/// An operation that was sent.
 #[derive(Clone, Copy)]
 pub(super) struct InFlight {
     pub(super) operation: Operation,
@@ -97,8 +97,8 @@ impl Connection {
         !self.free.is_empty() && matches!(self.state, State::Open(_))
     }
 
-    /// Receives responses, and sends due operations. Returns whether it sent any. Updates `now` after doing work, so
-    /// that idle connections need not read the clock.
+    /// Receives responses, and sends due operations. Returns whether it sent any. `records` generates keys and values.
+    /// `now` is shared by all connections and updated after doing work, so that idle ones need not read the clock.
     pub(super) fn receive_and_send(
         &mut self,
         context: &mut Context<'_>,
@@ -113,8 +113,8 @@ impl Connection {
         self.reconnect(context, *now);
         let State::Open(pipeline) = &mut self.state else { return false };
         let free_before = self.free.len();
-        while let Some(&(ticket, since)) = self.free.last()
-            && let Some(in_flight) = source.next_operation(self.node, *now, since)
+        while let Some(&(ticket, free_since)) = self.free.last()
+            && let Some(in_flight) = source.next_operation(self.node, *now, free_since)
         {
             pipeline.send(ticket, in_flight.operation.request, records);
             self.slots[ticket] = Some(in_flight);

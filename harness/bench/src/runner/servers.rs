@@ -19,7 +19,7 @@ const SEARCH_AGE_MAX: Duration = Duration::from_millis(50);
 /// How long a search for a new primary waits for nodes that do not answer.
 const SEARCH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The nodes of a benchmark.
+/// The servers under test.
 pub struct Servers {
     /// The name and client address of each node.
     pub nodes: Vec<(String, SocketAddr)>,
@@ -45,9 +45,8 @@ pub(super) struct Primary {
 }
 
 impl Servers {
-    /// Returns the servers to connect to. With `avoids_replicas`, these are the nodes that are not replicas, and a
-    /// single one is followed across failovers as the primary. If all nodes are replicas, all are returned, and
-    /// requests fail.
+    /// Returns the servers to connect to. With `avoids_replicas`, replicas are left out. If one node remains, it is the
+    /// primary, and connections follow its failovers. If none remains, all nodes are returned, and requests will fail.
     pub(super) async fn select(&self, protocol: &BenchProtocol) -> Vec<Server> {
         let mut nodes = self.nodes.clone();
         if self.avoids_replicas && nodes.len() > 1 {
@@ -62,7 +61,7 @@ impl Servers {
                 [(_, address)] => {
                     return vec![Server::Primary(Rc::new(Primary {
                         protocol: protocol.clone(),
-                        candidates: self.nodes.iter().map(|node| node.1).collect(),
+                        candidates: self.nodes.iter().map(|(_, address)| *address).collect(),
                         last_search: Mutex::new((Instant::now(), Some(address))),
                     }))];
                 }
@@ -95,7 +94,8 @@ impl Server {
     pub(super) async fn resolve_address(&self) -> io::Result<SocketAddr> {
         if let Server::Primary(primary) = self {
             let mut last_search = primary.last_search.lock().await;
-            if last_search.0.elapsed() > SEARCH_AGE_MAX {
+            let (searched_at, _) = *last_search;
+            if searched_at.elapsed() > SEARCH_AGE_MAX {
                 let address = timeout(SEARCH_TIMEOUT, primary.search()).await.ok().flatten();
                 *last_search = (Instant::now(), address);
             }

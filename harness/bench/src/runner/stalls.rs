@@ -1,9 +1,9 @@
 //! Estimates the latencies of a benchmark's operations that timed out, or were *shed* (dropped unsent as overdue).
 //!
-//! The estimate is the time from an operation's scheduled start until its *lane* next gets a reply. A node has one lane
-//! for reads and one for writes, because it may answer reads while it cannot write. The lane is *stalled* until that
-//! reply. A shed operation has no node, so any reply counts. If a stall outlasts the measurement, [`StallProbes`] sends
-//! extra requests to find its end. Operations with similar start times share one estimate, to bound the memory.
+//! A *lane* is the reads or the writes of one node. They are separate because a node may answer reads while it cannot
+//! write. A timeout *stalls* its lane until the lane's next reply, and the estimate is the time from the operation's
+//! scheduled start to that reply. A shed operation has no lane, so a reply in any lane counts. If a stall outlasts the
+//! measurement, [`StallProbes`] sends extra requests to find its end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,10 +14,9 @@ use workloads::bench::{Kind, Operation, Request, Response};
 
 use super::connection::{InFlight, OperationSource};
 
-/// A `Backlog` with more groups doubles their period. Histograms never share a group, so this must exceed their number.
+/// The most groups in a `Backlog`. It must exceed the number of histograms, because each needs a group of its own.
 const GROUPS_MAX: usize = 8192;
 
-/// The reads or the writes of one node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Lane {
     node: usize,
@@ -34,9 +33,10 @@ pub(super) struct Stalls {
     new_estimates: Vec<(Instant, Outcome)>,
 }
 
+/// The unanswered operations of one lane. To bound memory, those that were due in the same period form one `Group`.
 #[derive(Default)]
 struct Backlog {
-    /// Operations are grouped by periods of 2^`shift` milliseconds.
+    /// A period lasts 2^`shift` milliseconds. It is doubled whenever there are too many groups.
     shift: u32,
     groups: BTreeMap<(u64, HistogramId), Group>,
 }
@@ -58,8 +58,8 @@ impl Lane {
 
 impl Stalls {
     pub(super) fn new(start: Instant) -> Stalls {
-        let (backlogs, estimates, estimated) = Default::default();
-        Stalls { start, backlogs, estimates, new_estimates: estimated }
+        let (backlogs, estimates, new_estimates) = Default::default();
+        Stalls { start, backlogs, estimates, new_estimates }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -110,13 +110,14 @@ impl Stalls {
         }
     }
 
-    /// Returns a request whose answer from `node` would end a stall. It is a write only if no reads are waiting.
+    /// Returns a request for record 0 whose reply would end a stall of `node`. It writes only if no reads are waiting.
     fn probe_for(&self, node: usize) -> Option<Operation> {
         let is_stalled = |is_write| self.backlogs.contains_key(&Some(Lane { node, is_write }));
-        if is_stalled(false) || self.backlogs.contains_key(&None) {
+        if is_stalled(/* is_write */ false) || self.backlogs.contains_key(&None) {
             return Some(Operation { kind: Kind::Read, request: Request::Get(0) });
         }
-        is_stalled(true).then_some(Operation { kind: Kind::Update, request: Request::Put(0) })
+        let write = Operation { kind: Kind::Update, request: Request::Put(0) };
+        is_stalled(/* is_write */ true).then_some(write)
     }
 }
 

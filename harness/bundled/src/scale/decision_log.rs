@@ -19,7 +19,7 @@ use super::starter::open_for_append;
 pub(super) struct DecisionLog {
     log: File,
     print: fn(&str) -> Result<()>,
-    /// The text of the last decision with its numbers removed, to detect repetitions.
+    /// The last decision's text without its numbers. The terminal skips a decision that repeats this text.
     last_without_numbers: String,
 }
 
@@ -36,7 +36,7 @@ impl DecisionLog {
         Ok(DecisionLog { log, print, last_without_numbers: String::new() })
     }
 
-    /// Logs a decision with its reason. The terminal omits it if it differs from the previous one only in its numbers.
+    /// Logs a decision, its reason, and the cluster's load that the autoscaler observed.
     pub(super) fn record_decision(
         &mut self,
         decision: &Decision,

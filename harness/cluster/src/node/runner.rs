@@ -1,5 +1,5 @@
-//! Hides whether a node runs locally or on a remote host. Each operation goes to the node's [`Instance`], which owns
-//! its process and files: directly, or through the agent process on the host.
+//! Hides whether a node runs locally or on a remote host. An [`Instance`] owns the node's process and files. A local
+//! one is called directly, and a remote one through the [`Agent`], a schism process on that host.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ pub(crate) enum NodeRunner {
 }
 
 impl NodeRunner {
-    /// Operates on the node's files, clock or disk, and blocks. Each `MachineRequest` documents its reply type `T`.
+    /// Blocks while it operates on the node's files, clock or disk. Each `MachineRequest` documents its reply type `T`.
     pub(crate) fn request<T: DeserializeOwned>(&mut self, request: MachineRequest) -> Result<T> {
         let reply = match self {
             NodeRunner::Local(instance) => instance.handle_request(request),

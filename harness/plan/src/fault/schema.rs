@@ -1,4 +1,4 @@
-//! Builds the JSON schema of an entry in a suite's `faults`: a map with one key, the fault's name, and its options.
+//! Builds the JSON schema of an entry in a suite's `faults`, which has the form `FAULT_NAME: { OPTIONS }`.
 
 use std::borrow::Cow;
 
@@ -42,6 +42,7 @@ pub(crate) fn options_schema(fault: &FaultKind, generator: &mut SchemaGenerator)
     schema["oneOf"] = TRIGGER_KEYS.map(|key| json!({ "required": [key] })).into();
     let properties = &mut schema["properties"];
     properties["nodes"]["description"] = fault.info.nodes_help.into();
+    // The option `nodes` says which nodes a fault may affect, and `at-once` how many. Some faults allow no choice.
     if !matches!(fault.info.node_selection, NodeSelection::Several) {
         properties["at-once"] = json!({ "const": "one", "description": "This fault decides how many nodes it affects." });
     }

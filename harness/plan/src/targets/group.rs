@@ -1,4 +1,4 @@
-//! A group of nodes that run the same server within a *target* (the system under test). A named group is a *role*.
+//! The groups of nodes that make up a *target* (the system under test). A group with a name is also called a *role*.
 
 /// Nodes that run the same server, such as the routers or one shard of a database.
 ///
@@ -15,13 +15,13 @@ pub struct NodeGroup {
     pub port: Option<u16>,
     /// Whether clients send requests to these nodes, including the reads that check the data at the end of a run.
     pub serves_clients: bool,
-    /// Whether the target's membership commands apply to these nodes.
+    /// Whether the target's commands for adding and removing cluster members apply to these nodes.
     pub has_membership_commands: bool,
     /// The size below which membership changes do not shrink the group.
     pub min_members: usize,
     /// The container image in which they run: a `docker save` archive, an OCI directory or a local Docker image.
     pub image: Option<String>,
-    /// Where the node's data directory is mounted in the container. If `None`, it backs the volumes of the image.
+    /// Where the node's data directory is mounted in the container. If `None`, it is used for the image's `VOLUME`s.
     pub volume: Option<String>,
     /// Whether the suite's key `program`, or an upgrade, can replace the executable that these nodes run.
     pub can_replace_program: bool,
@@ -42,7 +42,7 @@ pub struct ReadyMadeRole {
 
 /// Whether a group is under test, supports the test, or is a one-off job.
 ///
-/// `cluster.nodes` counts only tested nodes. The nodes of other groups can have any names, and serve no clients.
+/// A suite's `cluster.nodes` counts only `Tested` nodes. Other nodes serve no clients, and may have any names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeKind {
     /// Its nodes get faults.

@@ -25,7 +25,7 @@ impl OpenLoopSchedules {
     /// Creates the schedules of `plan` for clients that begin to work at `start`.
     pub(crate) fn new(plan: &Plan, start: Instant, clock: RunClock) -> Result<OpenLoopSchedules> {
         let mut group_sizes = BTreeMap::<_, u32>::new();
-        // A scripted run needs no schedules, because its script gives the time of each operation.
+        // The clients of one schedule form a *group*. A plan with a script (timed operations) needs no schedules.
         for client in plan.clients.iter().filter(|_| plan.script.is_empty()) {
             *group_sizes.entry(schedule_key(client)).or_default() += plan.copies;
         }
@@ -41,11 +41,11 @@ impl OpenLoopSchedules {
                 (process == ArrivalProcess::Poisson).then(|| Seed(plan.seed).stream(&stream_name));
             let rate_fraction = f64::from(group_size) / f64::from(spec.clients);
             // Group i of n starts i/n of its interval late, so that groups with equal rates do not send together.
-            let operations_before = index as f64 / group_count / rate_fraction;
-            let offset = rate.time_after_operations(Duration::ZERO, operations_before);
+            let offset_in_operations = index as f64 / group_count / rate_fraction;
+            let offset = rate.time_after_operations(Duration::ZERO, offset_in_operations);
             let times = ArrivalTimes { rate, rate_fraction, rng };
-            let created = Arrivals::new(times, offset, start, clock, spec.timeout);
-            let arrivals = created.context("create a timer for the clients")?;
+            let result = Arrivals::new(times, offset, start, clock, spec.timeout);
+            let arrivals = result.context("create a timer for the clients")?;
             schedules.insert((workload, nodes), Arc::new(arrivals));
         }
         Ok(OpenLoopSchedules(schedules))

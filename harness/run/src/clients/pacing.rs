@@ -1,5 +1,5 @@
-//! Decides when a worker (one client's task) begins its next operation. In a *closed loop*, the previous operation's
-//! end decides; in an *open loop*, a schedule that ignores latency does. A *script* lists fixed operations with times.
+//! Decides when a worker (one client's task) begins its next operation. In a *closed loop*, it waits for the previous
+//! one to end. In an *open loop*, start times are fixed regardless of latency. A *script* lists operations with times.
 
 use std::collections::VecDeque;
 use std::io;
@@ -16,7 +16,7 @@ use crate::clients::arrivals::Arrivals;
 
 /// How often a scripted worker checks how many operations of all clients have ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
-/// A timer fires at most this late. A longer delay therefore means that the previous operation was slow.
+/// An operation that begins later than this was held up by the previous one, not just by an imprecise timer.
 const TIMER_LATENESS_MAX: Duration = Duration::from_millis(5);
 
 /// When a worker begins its next operation.
@@ -29,7 +29,7 @@ pub enum Pacing {
     RateLimited(RateSchedule),
     /// At the times of a script.
     Scripted {
-        /// For each operation, its earliest start, and the value that `ended` must have reached by then.
+        /// For each operation: its earliest start time, and how many operations must have ended before it starts.
         due: VecDeque<(Instant, u64)>,
         /// Counts the ended operations of all clients.
         ended: Arc<AtomicU64>,
@@ -41,7 +41,7 @@ pub struct RateSchedule {
     /// When clients began to work.
     start: Instant,
     rate: Rate,
-    /// This client's fraction of the workload's `rate`.
+    /// This client's fraction of the workload's `rate`. With 0.1, it sends one in every 10 of the operations.
     rate_fraction: f64,
     next: Instant,
 }
@@ -56,9 +56,8 @@ impl Pacing {
         (number, workers): (u32, u32),
     ) -> Pacing {
         let Some(rate) = rate.cloned() else { return Pacing::BackToBack };
-        let offset = f64::from(number) / f64::from(workers.max(1));
-        let next = start
-            + rate.time_after_operations(Duration::ZERO, rate_fraction.recip()).mul_f64(offset);
+        let interval = rate.time_after_operations(Duration::ZERO, rate_fraction.recip());
+        let next = start + interval.mul_f64(f64::from(number) / f64::from(workers.max(1)));
         Pacing::RateLimited(RateSchedule { start, rate, rate_fraction, next })
     }
 

@@ -5,8 +5,8 @@
 //! a while. Otherwise each kill would move more load to the nodes that were never killed, and a restarted node would
 //! get no requests. If a node refuses writes because it is not the leader, the next node becomes the home.
 //!
-//! A failed connection attempt sends no request, so it is not recorded. The pause between attempts grows with each
-//! failure, also if a node accepts and then closes connections, so a dead cluster wastes no CPU or history space.
+//! A failed connection attempt sends no request, so the history omits it. The pause between attempts grows with each
+//! failure, so that a dead cluster wastes no CPU or history space. A connection that closes at once is a failure too.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -48,9 +48,10 @@ pub struct ClientSlot {
     pub(crate) fatal_error: Option<BrokenClient>,
     /// The nodes to which no requests may be sent for now, because a scenario (a fault script) paused their clients.
     pub(crate) paused_nodes: Option<watch::Receiver<BTreeSet<String>>>,
-    /// *Abandons* some updates: it closes the connection before the reply, to test how the server cancels a request.
+    /// Tests how the server cancels requests. It *abandons* some updates by closing the connection before the reply.
     pub(crate) abandoner: Option<Abandoner>,
-    /// Whether `client` comes from [`Connector::for_abandoning`]. Dropping an ordinary, pooled one may close nothing.
+    /// Whether `client` comes from [`Connector::for_abandoning`], so that dropping it really closes its connection. An
+    /// ordinary client may share a connection pool.
     is_for_abandoning: bool,
 }
 
@@ -84,9 +85,9 @@ impl ClientSlot {
     /// Waits while the clients of the current node are paused.
     pub(crate) async fn await_resumed(&mut self) {
         if let Some(paused) = &mut self.paused_nodes {
+            let (name, _) = &self.nodes[self.current_index];
             // An error means that the run has ended.
-            let _ =
-                paused.wait_for(|nodes| !nodes.contains(&self.nodes[self.current_index].0)).await;
+            let _ = paused.wait_for(|nodes| !nodes.contains(name)).await;
         }
     }
 
@@ -109,7 +110,8 @@ impl ClientSlot {
     /// Returns the connection that [`ClientSlot::client`] returned last, and its node's name. *Panics* without one.
     pub(crate) fn connection(&mut self) -> (&str, &mut dyn Client) {
         let client = self.client.as_deref_mut().expect("a client was returned before");
-        (&self.nodes[self.current_index].0, client)
+        let (name, _) = &self.nodes[self.current_index];
+        (name, client)
     }
 
     /// Carries out `invocation` on the connection that [`ClientSlot::client`] returned last, or abandons it.
@@ -127,7 +129,7 @@ impl ClientSlot {
         }))
     }
 
-    /// Disconnects if the next update will be abandoned, which `client` is unfit for. Returns whether it disconnected.
+    /// Drops an ordinary client if the next update will be abandoned and needs a special one. Returns whether it did.
     pub(crate) fn disconnect_before_abandoned_update(&mut self) -> bool {
         if self.is_for_abandoning || self.connector_for_abandoning().is_none() {
             return false;

@@ -1,7 +1,7 @@
-//! Grants *quiet periods*, in which no fault is active. A *test command* (a program of an Antithesis test template)
-//! requests one by running `$ANTITHESIS_STOP_FAULTS`. That heals all faults, and cancels those planned for the period.
-//! A test that asks constantly would thus never see a fault. To prevent that, the first fault of each entry in the
-//! suite's `faults` is postponed to the period's end instead of cancelled, and no new test command starts until then.
+//! Grants *quiet periods*, in which no fault is active. Tests written for the Antithesis platform consist of programs,
+//! called *test commands*. One requests a quiet period by running `$ANTITHESIS_STOP_FAULTS`. That heals all faults, and
+//! cancels those planned for the period. A test that asks constantly would never see a fault. So each *entry* of the
+//! suite's `faults` has its first injection postponed, not cancelled, and no test command starts while it waits.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -37,17 +37,17 @@ impl QuietPeriods {
             no_grant_before: now,
             begun_entries: BTreeSet::new(),
         };
-        let result = periods.channels().try_for_each(|channel| channel.set_listening(true));
+        let result = periods.request_queues().try_for_each(|queue| queue.set_listening(true));
         result.context("failed to create the program for ANTITHESIS_STOP_FAULTS")?;
         Ok(periods)
     }
 
-    fn channels(&self) -> impl Iterator<Item = &QuietRequests> {
+    fn request_queues(&self) -> impl Iterator<Item = &QuietRequests> {
         self.workloads.iter().filter_map(|workload| workload.hooks()?.quiet_requests())
     }
 
     fn pending(&self) -> Result<Vec<QuietRequest>> {
-        let requests = self.channels().map(QuietRequests::pending).flatten_ok().try_collect();
+        let requests = self.request_queues().map(QuietRequests::pending).flatten_ok().try_collect();
         requests.context("failed to read the requests of ANTITHESIS_STOP_FAULTS")
     }
 
@@ -65,13 +65,13 @@ impl QuietPeriods {
         Ok(())
     }
 
-    /// Whether `fault`, which is `overdue`, should wait for the period to end. If so, no test command may start.
+    /// Returns whether `fault`, already late by `overdue`, must wait for the period to end. If so, holds test commands.
     pub(crate) fn postpones(&self, fault: &PlannedFault, overdue: Duration) -> bool {
-        let left = self.quiet_until.saturating_duration_since(Instant::now());
-        let waits = !left.is_zero()
-            && overdue + left < POSTPONEMENT_MAX
+        let remaining = self.quiet_until.saturating_duration_since(Instant::now());
+        let waits = !remaining.is_zero()
+            && overdue + remaining < POSTPONEMENT_MAX
             && !self.begun_entries.contains(&fault.spec);
-        self.channels().for_each(|channel| channel.hold_commands(waits));
+        self.request_queues().for_each(|queue| queue.hold_commands(waits));
         waits
     }
 
@@ -93,10 +93,10 @@ impl QuietPeriods {
 
 impl Drop for QuietPeriods {
     fn drop(&mut self) {
-        for channel in self.channels() {
-            channel.hold_commands(false);
+        for queue in self.request_queues() {
+            queue.hold_commands(false);
             // If this fails, a waiting command ends by its timeout.
-            let _ = channel.set_listening(false);
+            let _ = queue.set_listening(false);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Generates a starter suite from a Docker Compose file, for `schism init --compose` and `schism run compose.yaml`. A
-//! `Survey` is the parsed file with a guessed role for each service. Its `refusals` explain services that cannot run.
+//! `Survey` is the parsed file, with a guess of what each service is: a server, a one-off job, or a test of the others.
+//! Its `refusals` are messages that say why a service cannot run under schism.
 
 mod draft;
 
@@ -18,7 +19,8 @@ use crate::output::print_error;
 
 pub(crate) fn is_compose_file(text: &str) -> bool {
     // This scans lines instead of parsing YAML, because Compose files may have custom tags such as `!reset`.
-    let keys = || text.lines().filter_map(|line| Some(line.split_once(':')?.0.trim_end()));
+    let keys =
+        || text.lines().filter_map(|line| line.split_once(':')).map(|(key, _)| key.trim_end());
     let has_key = |name: &str| keys().any(|key| key.trim_matches(['"', '\'']) == name);
     let is_json_config =
         || serde_json::from_str::<Value>(text).is_ok_and(|json| json["services"].is_object());
@@ -41,7 +43,7 @@ pub(crate) fn default_suite(file: &str) -> Result<Suite> {
             missing.unwrap_or_default()
         );
     }
-    Ok(Suite::parse(file, &suite_yaml(&survey, &Subject::OwnTests, "")?)?)
+    Ok(Suite::parse(file, &suite_yaml(&survey, &Subject::OwnTests, /* user_client */ "")?)?)
 }
 
 /// Parses `file` alone, as `docker compose --file` does. Warns if a file such as `compose.override.yaml` is beside it.

@@ -1,9 +1,9 @@
 //! Lets a *role*, a named group of nodes, run a built-in ("ready-made") target, as in
 //! `{ name: db, nodes: [n1, n2, n3], like: postgres }`. That target is the role's *base*.
 //!
-//! Such a role inherits its settings from its base instead of from the suite's target. Its command templates list only
-//! its own nodes, and the harness queries them with the base's client. If it *serves clients* (workloads connect to
-//! it), no other role may do so, because checkers treat all nodes that serve clients as one database.
+//! Such a role inherits its settings from its base, not from the suite's target. It is a separate cluster: its start
+//! command lists only its own nodes as peers, and the harness queries them with the base's client. If the role *serves
+//! clients* (workloads connect to it), no other role may, because checkers treat all such nodes as one database.
 
 use itertools::Itertools as _;
 use plan::registry;
@@ -27,6 +27,7 @@ fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
     if role.kind() == NodeKind::Job {
         return Err("cannot be combined with `job`".to_owned());
     }
+    // `membership` has the commands that add and remove nodes. `promote` makes a replica the primary in a failover.
     if role.membership.is_some() && !base.description().promote.is_empty() {
         return Err(format!("cannot be combined with `membership`, because {name} has `promote`"));
     }
@@ -56,27 +57,27 @@ fn role_error(role: usize, key: &str, message: impl Into<String>) -> ValidationE
     ValidationError::at(yaml_path!["cluster", "target", "roles", role, key], message.into())
 }
 
-/// Picks the role with a base that serves clients: one that is set to serve them or, if no role is, the first tested
-/// one. `target` inherits the client and replica settings of that base.
+/// Decides which ready-made role serves clients, and lets `target` inherit the client and replica settings of its base.
+/// A role with `clients: true` wins. If no role serves clients yet, the first ready-made one that gets faults is used.
 pub(super) fn select_client_role(
     target: &mut Description,
     bases: &[Option<ReadyMadeTarget>],
 ) -> ValidationResult {
     let roles = &target.roles;
     // A role without a base can serve clients only if the suite names a client, or the role sets `clients: true`.
-    let also_serves_clients = |role: &NodeRole| {
+    let has_clients = |role: &NodeRole| {
         role.serves_clients() && (target.client.is_some() || role.clients == Some(true))
     };
     let ready_made = || roles.iter().enumerate().filter(|(_, role)| role.like.is_some());
-    let chosen = ready_made().find(|(_, role)| role.serves_clients());
+    let explicit = ready_made().find(|(_, role)| role.serves_clients());
     let default =
         ready_made().find(|(_, role)| role.kind() == NodeKind::Tested && role.clients.is_none());
-    let Some((index, role)) = chosen.or(default.filter(|_| !roles.iter().any(also_serves_clients)))
+    let Some((index, role)) = explicit.or(default.filter(|_| !roles.iter().any(has_clients)))
     else {
         return Ok(());
     };
     if let Some(other) =
-        roles.iter().find(|other| also_serves_clients(other) && !std::ptr::eq(*other, role))
+        roles.iter().find(|other| has_clients(other) && !std::ptr::eq(*other, role))
     {
         let message = format!(
             "`{}` serves clients too, and a checker would take both for one database",
@@ -151,7 +152,7 @@ impl YamlTarget {
         })
     }
 
-    /// Returns the coverage marks of the roles with faults, prefixed with their base's name: `postgres-promoted`.
+    /// Returns the *marks* (events that a run counts) of roles with faults, named after the base: `postgres-promoted`.
     pub(super) fn marks_of_roles(&self) -> Vec<(String, MarkSource)> {
         let mut marks = Vec::new();
         for (role, description) in self.ready_made_roles() {

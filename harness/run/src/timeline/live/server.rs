@@ -1,5 +1,5 @@
 //! Serves the Unix socket through which `schism ctl` controls a cluster that `schism up` started. A connection carries
-//! one request and one reply, each a line of JSON. Every connection has its own task, so none can block another.
+//! one request line (`VERSION JSON`) and one JSON reply. Every connection has its own task, so none can block another.
 
 use anyhow::Result;
 use cluster::tasks::JoinSet;
@@ -37,7 +37,7 @@ pub(super) fn listen(
     Ok(calls)
 }
 
-/// Reads one request, forwards it to `calls`, and writes the reply. Returns when the client disconnects.
+/// Reads one request, forwards it to `calls`, and writes the reply. The `Option` only lets `?` end a broken connection.
 async fn serve(stream: UnixStream, calls: UnboundedSender<ControlCall>) -> Option<()> {
     let mut stream = BufReader::new(stream);
     let mut line = String::new();
@@ -54,6 +54,7 @@ async fn serve(stream: UnixStream, calls: UnboundedSender<ControlCall>) -> Optio
     };
     let reply_line = serde_json::to_string(&reply).ok()? + "\n";
     stream.write_all(reply_line.as_bytes()).await.ok()?;
+    // Keep the connection open until the client closes it.
     stream.read_u8().await.ok().map(drop)
 }
 

@@ -1,13 +1,14 @@
 //! Generates ("draws") the random plans of `schism explore`, by varying a user's suite or building a new suite.
 //!
 //! ```text
-//! a user's suite   -> add faults (random ones, a chain or a scenario) -> vary the clients' keys and rates -> Plan
-//! `SuiteGenerator` -> draw a cluster and workloads too, then add faults with the same modules             -> Plan
+//! a user's suite   -> add faults (random, overlapping or scripted) -> vary the clients' keys and rates -> Plan
+//! `SuiteGenerator` -> draw a cluster and workloads                 -> add faults in the same way       -> Plan
 //! ```
 //!
-//! *Invariant*: a run is checked only for properties that its cluster guarantees under its faults, so that every
-//! violation is a bug. Only a user's suite says what its server guarantees, so its servers and keyspaces are kept, and
-//! it gets only faults that its own faults imply: a server that tolerates partitions must tolerate delays, for example.
+//! Every random decision goes through [`Choices`], which records it by name in a [`Recipe`] for later runs to mutate.
+//! *Invariant*: a run is checked only for properties that its cluster guarantees, so that every violation is a bug. A
+//! user's suite therefore keeps its servers and keyspaces, and gets only faults that its own faults *imply*. For
+//! example, a server that tolerates partitions must also tolerate delays.
 
 pub mod chain;
 mod choices;
@@ -35,7 +36,7 @@ use serde::{Deserialize, Serialize};
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
 const FAULTS_PHASE_MAX: Duration = Duration::from_secs(15);
-/// The longest recovery phase of a varied suite. It can be short, because the run then waits for its servers anyway.
+/// The longest recovery phase of a varied suite. It can be short, as the run then waits until its servers answer.
 const RECOVERY_PHASE_MAX: Duration = Duration::from_secs(2);
 /// The shortest warm-up of an external cluster, during which each node must answer clients at least once.
 const WARM_UP_MIN: Duration = Duration::from_secs(3);
@@ -57,7 +58,7 @@ pub struct SearchSpace {
     pub faults: Vec<String>,
     /// A deliberate defect to switch on in the target.
     pub bug: Option<PlantedBug>,
-    /// Whether this machine cannot intercept the file operations of external servers.
+    /// Whether this machine lacks FUSE, which disk faults need to intercept the file operations of external servers.
     #[serde(default)]
     pub lacks_fuse: bool,
 }
@@ -80,8 +81,9 @@ impl SearchSpace {
                     anyhow!("cannot explore {name} with `nodes: {nodes}`: {error}")
                 })?;
             }
-            let keeps_faults_on_new_sizes = self.faults.is_empty() && !self.nodes.is_empty();
-            for fault in suite.faults.iter().filter(|_| keeps_faults_on_new_sizes) {
+            // If only the cluster sizes were overridden, each of the suite's faults must fit at least one of them.
+            let overrides_only_sizes = self.faults.is_empty() && !self.nodes.is_empty();
+            for fault in suite.faults.iter().filter(|_| overrides_only_sizes) {
                 let is_valid = |&nodes| faults::can_add(&self.without_faults(suite, nodes), fault);
                 let kind = fault.kind();
                 ensure!(self.nodes.iter().any(is_valid), "`{kind}` of {name} needs other --nodes");
@@ -90,7 +92,8 @@ impl SearchSpace {
         }
         for kind in &self.faults {
             let alone = SearchSpace { faults: vec![kind.clone()], ..self.clone() };
-            let plan = alone.draw(generate, &mut Choices::new(Seed(0).stream("validate"), None));
+            let mut choices = Choices::new(Seed(0).stream("validate"), /* parent */ None);
+            let plan = alone.draw(generate, &mut choices);
             ensure!(
                 !plan.faults.is_empty(),
                 "the fault `{kind}` needs more nodes, or does not work with {}",
@@ -107,7 +110,7 @@ impl SearchSpace {
             let suite =
                 if self.suites.is_empty() { generate(self, choices) } else { self.vary(choices) };
             if !suite.faults.is_empty() || retries.next().is_none() {
-                // `unplaced` reports faults that found no free node. That is normal for random faults, so clear it.
+                // `unplaced` lists faults that were skipped because no node was free. Random faults often are.
                 return Plan { unplaced: Vec::new(), ..Plan::resolve(suite, choices.seed()) };
             }
             choices.start_over();
@@ -127,7 +130,7 @@ impl SearchSpace {
         let alternatives = std::mem::take(&mut suite.explore_workloads);
         if !alternatives.is_empty() && choices.one_in("another workload", 2) {
             let labelled =
-                alternatives.into_iter().map(|load| (load.workload.keyspace().to_owned(), load));
+                alternatives.into_iter().map(|spec| (spec.workload.keyspace().to_owned(), spec));
             suite.workloads = vec![choices.choose("workload", labelled)];
         }
         self.add_faults(&mut suite, original, choices);
@@ -147,7 +150,7 @@ impl SearchSpace {
         } else {
             faults::catalogue().into_iter().filter(|fault| self.allows(&fault.spec)).collect()
         };
-        // A chain (overlapping faults) chooses their nodes and times, so it needs periodic faults on random nodes.
+        // A *chain* is a series of overlapping faults. It picks their nodes and times, so it needs faults with neither.
         let mut chainable = candidates.clone();
         chainable.retain(|fault| {
             fault.spec.targets_random_nodes()

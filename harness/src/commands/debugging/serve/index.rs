@@ -19,7 +19,7 @@ pub(super) struct RunIndex {
 }
 
 impl RunIndex {
-    /// Rescans `root`, and returns its runs and the other directories that have an HTML report.
+    /// Rescans `root`. Returns its runs, and the directories that are not runs but have an HTML report.
     pub(super) fn catalogue(&mut self, root: &DocumentRoot) -> Catalogue {
         let mut catalogue = Catalogue { name: root.name.clone(), ..Catalogue::default() };
         let mut cached = std::mem::take(&mut self.runs);

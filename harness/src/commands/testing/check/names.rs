@@ -57,8 +57,8 @@ impl From<Tuples> for Independent {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct NamedProperty {
     pub(super) property: Property,
-    /// Whether the user wrote `repeatable-read` or `PL-2.99`. That level allows phantoms but is checked as
-    /// `serializable`, so it must be refused for a history with predicate reads.
+    /// Whether the user wrote `repeatable-read` or `PL-2.99`. That level equals `serializable` for reads of single
+    /// items, and is checked as such. The two differ for predicate reads, so a history with those must be refused.
     pub(super) is_item_only: bool,
 }
 
@@ -67,7 +67,7 @@ pub(super) fn property_parser() -> impl TypedValueParser<Value = NamedProperty> 
     PropertyParser(PossibleValuesParser::new(Property::all().map(Property::name)))
 }
 
-/// Parses a property. For a model that only Elle (Jepsen's checker) has, the error suggests a similar isolation level.
+/// Parses a property. If the name is one that only Elle (Jepsen's checker) supports, the error suggests a similar one.
 #[derive(Clone)]
 struct PropertyParser(PossibleValuesParser);
 

@@ -46,24 +46,24 @@ fn peak_memory_mb() -> Option<u64> {
     Some(kilobytes * 1024 / 1_000_000)
 }
 
-/// Reads one history from the concatenated `files`, with its events in `order`. If `format` is `None`, it is detected.
-/// `independent` says whether values are `[key value]` tuples, as `jepsen.independent` writes them.
+/// Reads one history from the concatenated `files`. `order` says whether line order or timestamps order its events. A
+/// missing `format` is detected. `independent` says whether values are `[key value]` tuples (`jepsen.independent`).
 pub(super) fn read(
     order: Order,
     files: &[PathBuf],
     format: Option<Format>,
     independent: Independent,
 ) -> Result<TimedHistory> {
-    let read = |order| read_with_order(order, files, format, independent);
+    let read_in = |order| read_with_order(order, files, format, independent);
     if matches!(order, Order::Times) {
         ensure!(can_reread(files), "pass it as a file to check it in timestamp order as well");
-        return read(order);
+        return read_in(order);
     }
-    read(order).or_else(|error| {
+    read_in(order).or_else(|error| {
         let is_unsorted = matches!(error.downcast_ref(), Some(HistoryError::Order { .. }));
         let in_line_order =
-            if is_unsorted && can_reread(files) { read(Order::Lines).ok() } else { None };
-        // Accept the history in line order only if the first attempt failed because its timestamps go backwards.
+            if is_unsorted && can_reread(files) { read_in(Order::Lines).ok() } else { None };
+        // schism's own format rejects timestamps that go backwards. If that was the error, trust the order of lines.
         in_line_order.filter(|timed| timed.history.times_go_back()).ok_or(error)
     })
 }

@@ -21,9 +21,9 @@ const SEARCH_DEPTH: usize = 3;
 pub(super) struct HistorySource {
     /// The files to concatenate into one history.
     pub(super) files: Vec<PathBuf>,
-    /// The run, or the saved result of a simulated crash, if schism recorded the history.
+    /// The directory or bundle that the history is from, if schism recorded it.
     pub(super) run: Option<RecordedRun>,
-    /// The files in the `client-N` directories of an etcd report that are left out of the history.
+    /// The files that are left out of an etcd *report*: the output of one etcd test, with a directory for each client.
     pub(super) unread: Vec<PathBuf>,
 }
 
@@ -55,8 +55,7 @@ impl HistorySource {
             || path.join("latest").is_symlink()
     }
 
-    /// Whether `file` is an etcd client's `operations.json` or `watch.json`, perhaps with a further suffix such as
-    /// `.gz`.
+    /// Whether `file` is an etcd client's `operations.json` or `watch.json`, compressed or not.
     pub(super) fn is_etcd_event_file(file: &Path) -> bool {
         is_event_file(file) || is_event_file(&file.with_extension(""))
     }
@@ -97,8 +96,7 @@ impl HistorySource {
         // etcd writes `watch.json` only for a client that has watched, so an empty one has lost its events.
         let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
         unread.extend(files.extract_if(.., |file| is_watch_file(file) && is_empty(file)));
-        // Reject an operations file that exists only compressed: without its writes, other clients' reads would look
-        // wrong.
+        // Compressed client files are not read. If a client's writes were left out, others' reads would look wrong.
         if let Some(file) = unread.iter().find(|file| is_operations_file(&file.with_extension("")))
         {
             ensure!(

@@ -1,10 +1,10 @@
 //! `schism crash-points`: tests crash recovery systematically. A *crash point* is a file operation at which the program
-//! may crash, and a *crash state* is a set of files that the crash can leave. Points with the same neighbouring
+//! may crash, and a *crash state* is the disk content that the crash can leave. Points with the same neighbouring
 //! operations are of one *kind*, and the *depth* is the number of points checked per kind.
 //!
-//! A valid verdict *requires* checking a few states of each kind, or all up to `--depth` if that is given. Further
-//! states are only sampled. The module `recorded` computes all states from one recording of the file operations. Where
-//! that is impossible, the module `live` starts and crashes the cluster once for each state, in a *live run*.
+//! The verdict is valid only if all *required* states were checked: a few of each kind, or as many as `--depth` asks.
+//! Other states are only sampled. The module `recorded` computes the states from one recording of the file operations.
+//! Where that is impossible, the module `live` starts and crashes the cluster once for each state, in a *live run*.
 
 mod live;
 mod recorded;
@@ -131,12 +131,18 @@ pub(crate) struct CrashPointsArguments {
 }
 
 impl CrashPointsArguments {
-    /// Returns the settings of a search over a recording. `name` is the suite's name.
-    fn search_options(&self, name: &str, spec: &CrashPointSpec, output_dir: PathBuf) -> Options {
-        let default_depth = if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH };
+    /// Returns the settings of a search over a recording. `spec` holds the options of the suite's `crash-point` fault.
+    fn search_options(
+        &self,
+        suite_name: &str,
+        spec: &CrashPointSpec,
+        output_dir: PathBuf,
+    ) -> Options {
+        let has_command = !spec.run.is_empty();
+        let default_depth = if has_command { COMMAND_DEPTH } else { DEFAULT_DEPTH };
         let depth = self.depth.unwrap_or(default_depth) as usize;
         Options {
-            suite: name.to_owned(),
+            suite: suite_name.to_owned(),
             fault: match (self.by, spec.by) {
                 (Some(CrashMethod::FsyncError), _) => Fault::FsyncError,
                 (Some(CrashMethod::Corruption), _) => Fault::Corruption,
