@@ -81,7 +81,7 @@ pub struct RunResult {
 }
 
 impl RunResult {
-    /// Returns the findings without messages, counts and times, to compare with a saved *snapshot* (format version 1).
+    /// Returns the findings without messages, counts and times, as a *snapshot* (version 1) to compare later runs with.
     pub fn normalized(&self) -> results::NormalizedFindings {
         results::NormalizedFindings::v1(&self.findings)
     }

@@ -1,5 +1,5 @@
-//! Runs commands and reads server clocks on the machine of a node: locally, or through the agent on a remote host. The
-//! handle is cloneable, so background tasks can use it without borrowing the node.
+//! Runs commands and reads server clocks on a node's machine, which is this one or a remote host. [`Machine`] is
+//! cloneable, so background tasks can use it without borrowing the node.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -37,8 +37,8 @@ impl Shell for Machine {
 }
 
 impl Machine {
-    /// Measures the skew of the clock of the server that clients reach at `client`. The query runs on the server's own
-    /// machine, so that the difference between that machine's clock and the harness's does not count as skew.
+    /// Measures the clock skew of the server that listens for clients at the address `client`. The query runs on the
+    /// server's machine, so that an offset between that machine's clock and the harness's does not count as skew.
     pub(super) async fn read_clock(
         &self,
         client: SocketAddr,

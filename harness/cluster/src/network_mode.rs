@@ -3,7 +3,6 @@
 //! Relays are TCP proxies, which model a network less accurately ([`sandbox::network::relays`] lists the differences).
 //! So namespaces are the default wherever they work. A throwaway child process tests that first, because a process that
 //! fails halfway through entering namespaces can no longer fall back to relays. Suites and plans work in both modes.
-//! a process that fails halfway into namespaces can use neither mode. Suites and plans are the same in both.
 
 use std::collections::BTreeMap;
 
@@ -32,13 +31,13 @@ pub enum NetworkMode {
 pub struct EnteredNetwork {
     /// Name of the network mode in reports.
     pub network_mode: String,
-    /// Why relays are used instead of namespaces, unless the user asked for relays.
+    /// Why `Auto` fell back to relays, if it did.
     pub fallback_reason: Option<String>,
 }
 
 impl EnteredNetwork {
-    /// Prepares a run on remote `hosts`. Locks them against other runs from this machine, and calls `on_wait` for each
-    /// host that it must wait for. The harness enters no namespace, because it must reach the hosts over the real
+    /// Prepares a run on remote `hosts`, and locks them against other runs from this machine. Calls `on_wait` for each
+    /// host that another run has locked. The harness enters no namespace, because it must reach the hosts over the real
     /// network. *Requires* a single-threaded process.
     pub fn on_hosts(
         hosts: &BTreeMap<String, Host>,
@@ -62,9 +61,9 @@ impl NetworkMode {
             isolation::stay_outside()?;
             return Ok(EnteredNetwork { network_mode: ON_RELAYS.to_owned(), fallback_reason });
         }
-        let sandboxed = isolation::enter()
+        let entered = isolation::enter()
             .map_err(|error| anyhow!("{error}\n  `schism doctor` tests each requirement"))?;
-        Ok(EnteredNetwork { network_mode: sandboxed.network_mode, fallback_reason })
+        Ok(EnteredNetwork { network_mode: entered.network_mode, fallback_reason })
     }
 
     /// Returns the text to append to a command line that repeats the run in this mode. It is empty for the default.

@@ -1,9 +1,9 @@
-//! The `join` fault: makes a *spare* node, one outside the cluster so far, a member. Module `membership` does the work.
+//! The `join` fault: adds a *spare* node to the cluster. A spare is a node that is not a member yet.
 
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// Its act (planned injection) is a list of candidates. When the fault begins, the first that is still a spare joins.
+/// The plan stores a list of candidates (the *act*). When the fault begins, the first that is still a spare joins.
 pub struct Join;
 
 impl Fault for Join {
@@ -31,7 +31,7 @@ impl Fault for Join {
     }
 
     fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
+        membership::draw_change(&spec.nodes, cx, rng, |candidates, _rng| candidates)
     }
 
     fn narrow_to_eligible(

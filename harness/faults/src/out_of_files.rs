@@ -2,7 +2,7 @@
 //!
 //! The soft `RLIMIT_NOFILE` of the process is lowered until every descriptor below it is in use. The node must keep
 //! serving its existing clients and peers, must not close its log, and must accept new connections again afterwards. A
-//! closed connection frees a descriptor, so the harness lowers the limit again until a new client gets no answer.
+//! closed connection frees a descriptor, so each `poll` lowers the limit again, until a new client gets no answer.
 //!
 //! The fault waits until a starting node serves clients, because a node may rightly exit if it cannot open its files.
 
@@ -75,7 +75,7 @@ impl Nemesis for OutOfFiles {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let is_running = cx.cluster.node(&self.node)?.restore_descriptors()?;
         if self.is_limit_lowered && is_running {
-            // The node was not restarted, but `Started` makes the scheduler wait until it answers new clients again.
+            // `Started` normally reports a restart. Here it only makes the scheduler wait until the node answers again.
             return Ok(Healed::Started(vec![self.node.clone()]));
         }
         cx.evidence.note("a new client, afterwards", NOT_RUNNING);

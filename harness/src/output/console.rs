@@ -1,5 +1,5 @@
 //! Writes to standard output and standard error. Text for humans moves to standard error when standard output carries
-//! JSON. Text can also be buffered, so that it can be dropped if the result matches the file given with `--snapshot`.
+//! JSON. With `--snapshot`, text is buffered, and is printed only if the result differs from the saved one.
 
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
@@ -75,7 +75,7 @@ pub(crate) fn print_with_report_path(text: &str, report: &Path) -> Result<(), Fa
     print_text(&format!("{text}Report  {}", report.display()))
 }
 
-/// Prints to standard output, and escapes terminal control sequences and CI workflow commands.
+/// Prints to standard output. Escapes terminal control sequences, and lines such as `::error::` that CI would execute.
 pub(crate) fn print_stdout(text: &str) -> Result<(), Failure> {
     print_verbatim(&printable::for_log(text, supports_colours()))
 }
@@ -91,5 +91,5 @@ pub(crate) fn print_verbatim(text: &str) -> Result<(), Failure> {
 
 /// Prints a line to standard error, escaped as by [`print_stdout`].
 pub(crate) fn print_error(text: &str) {
-    status_line::print_above(&printable::for_log(text, false));
+    status_line::print_above(&printable::for_log(text, /* keeps_colours */ false));
 }

@@ -1,8 +1,8 @@
 //! Decides from the CPU load whether the machine can take one more concurrent run.
 //!
 //! Runs differ a hundredfold in CPU time, so no fixed limit fits. A run may start if the CPUs were idle enough
-//! recently, and the average use per run predicts that they will remain so. Idle time alone would mislead, because a
-//! new cluster is idle until its first election.
+//! recently, and the average use per run predicts that they will remain so. The prediction is needed because a cluster
+//! that has just started uses little CPU until it has elected a leader.
 
 use std::num::NonZero;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ const WINDOW: Duration = Duration::from_millis(700);
 const SMOOTHING: f64 = 0.07;
 /// By default, a run starts only if more than this fraction of the CPU time is idle.
 pub(super) const IDLE_MIN: f64 = 0.25;
-/// The most runs per CPU. This bounds memory, and applies even if `/proc/stat` describes a container's host.
+/// The most runs per CPU. This bounds memory use, also in a container, where `/proc/stat` may show an idle host.
 const RUNS_PER_CPU: usize = 4;
 
 pub(super) struct Capacity {
@@ -23,18 +23,18 @@ pub(super) struct Capacity {
     jobs: Option<usize>,
     idle_min: f64,
     measured_at: Instant,
-    ticks: CpuTicks,
+    last_ticks: CpuTicks,
     usage: Usage,
 }
 
-/// Moving averages of the number of runs, and of the busy share of the machine.
+/// Moving averages of the number of concurrent runs, and of the fraction of all CPU time that is `busy`.
 struct Usage {
     runs: f64,
     busy: f64,
 }
 
 impl Usage {
-    /// Assumes that a run needs most of a CPU, until measurements outweigh that.
+    /// Assumes that one run per CPU keeps the machine 70% busy, until measurements outweigh that.
     fn initial_estimate(cpus: usize) -> Usage {
         Usage { runs: cpus as f64, busy: 0.7 }
     }
@@ -59,7 +59,7 @@ impl Capacity {
             jobs,
             idle_min,
             measured_at: Instant::now(),
-            ticks: CpuTicks::now(),
+            last_ticks: CpuTicks::now(),
             usage: Usage::initial_estimate(cpu_count()),
         }
     }
@@ -72,8 +72,8 @@ impl Capacity {
             None if self.measured_at.elapsed() < WINDOW => false,
             None => {
                 self.measured_at = Instant::now();
-                let before = std::mem::replace(&mut self.ticks, CpuTicks::now());
-                let idle = self.ticks.idle_since(before);
+                let before = std::mem::replace(&mut self.last_ticks, CpuTicks::now());
+                let idle = self.last_ticks.idle_fraction_since(before);
                 self.usage.add(running, 1.0 - idle);
                 running < cpu_count() * RUNS_PER_CPU
                     && idle.min(self.usage.predicted_idle(running + 1)) > self.idle_min
@@ -100,7 +100,7 @@ impl CpuTicks {
         CpuTicks { idle: idle as f64, all: all as f64 }
     }
 
-    fn idle_since(self, before: CpuTicks) -> f64 {
+    fn idle_fraction_since(self, before: CpuTicks) -> f64 {
         (self.idle - before.idle) / (self.all - before.all).max(1.0)
     }
 }
@@ -112,8 +112,8 @@ mod tests {
     #[test]
     fn only_the_time_since_the_last_look_counts() {
         let before = CpuTicks { idle: 9000.0, all: 9020.0 };
-        assert!(CpuTicks { idle: 9010.0, all: 9120.0 }.idle_since(before) < IDLE_MIN);
-        assert!(CpuTicks { idle: 9040.0, all: 9120.0 }.idle_since(before) > IDLE_MIN);
+        assert!(CpuTicks { idle: 9010.0, all: 9120.0 }.idle_fraction_since(before) < IDLE_MIN);
+        assert!(CpuTicks { idle: 9040.0, all: 9120.0 }.idle_fraction_since(before) > IDLE_MIN);
         let now = CpuTicks::now();
         assert!(0.0 < now.idle && now.idle < now.all);
     }

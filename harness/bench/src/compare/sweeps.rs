@@ -1,7 +1,7 @@
 //! Compares two sweeps. A sweep is a grid of *cells*, each with the runs of one configuration under one fault.
 //!
-//! Cells are matched by name. A cell has few runs, so only large differences in it are significant. Smaller ones show
-//! in the geometric mean over all cells. A *side* is the runs of one sweep; arrays of two hold `[before, after]`.
+//! Cells are matched by name. A cell has few runs, so only large differences in it are significant. To find smaller
+//! ones, we also compare the geometric means over all cells. Arrays of two hold the *sides* `[before, after]`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -36,18 +36,20 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     for (_, [old, new]) in &pairs {
         sides.push([read_cell(roots[0], old)?, read_cell(roots[1], new)?]);
     }
-    // Half of the accepted false positive rate, `ALPHA`, goes to the means. The cells share the other half.
-    let [old, new] = [0, 1].map(|sweep| geometric_means(&sides, sweep));
-    let mut comparison = Comparison::with_alpha(&old, &new, false, ALPHA / 2.0);
+    // `ALPHA` is the accepted false positive rate. Half of it goes to the means, and the cells share the other half.
+    let [old, new] = [0, 1].map(|side| geometric_means(&sides, side));
+    let are_runs_paired = false; // The two sweeps did not take turns, one run each.
+    let mut comparison = Comparison::with_alpha(&old, &new, are_runs_paired, ALPHA / 2.0);
     comparison.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
-    comparison.gaps = gaps([&before, &after], &pairs, &sides);
+    comparison.gaps = undecided_reasons([&before, &after], &pairs, &sides);
+    // The user can *waive* a reason for an unknown verdict, which means to accept it. List the waivers of both sides.
     let [old, new] = [0, 1]
         .map(|side| sides.iter().flat_map(|pair| pair[side].conditions()).collect::<Vec<_>>());
     comparison.waived = conditions::waived(&old, &new);
     let alpha = ALPHA / 2.0 / pairs.len() as f64;
     for ((name, cells), [old, new]) in pairs.iter().zip(&sides) {
         comparison.properties.extend(property_changes(name, *cells, roots, alpha));
-        let metrics = Comparison::with_alpha(old, new, false, alpha).metrics.into_iter();
+        let metrics = Comparison::with_alpha(old, new, are_runs_paired, alpha).metrics.into_iter();
         for mut metric in metrics.filter(|metric| metric.change != Difference::None) {
             metric.metric.subject = format!("{name}: {}", metric.metric.subject);
             comparison.metrics.push(metric);
@@ -58,7 +60,7 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
 
 /// Returns reasons why the comparison is undecided, at most one of each kind: the sweeps ran different loads, one lacks
 /// runs, or a property is unknown in only one of them.
-fn gaps(
+fn undecided_reasons(
     sweeps: [&Sweep; 2],
     pairs: &[(String, [&Cell; 2])],
     sides: &[[ComparisonSide; 2]],
@@ -98,15 +100,15 @@ fn read_cell(root: &Path, cell: &Cell) -> Result<ComparisonSide> {
     Ok(ComparisonSide { runs })
 }
 
-/// For sweep 0 or 1, returns a synthetic run per seed, with each metric's geometric mean over the cells that have it.
-fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSide {
-    let seeds = cells.iter().map(|sides| sides[sweep].runs.len()).min().unwrap_or(0);
+/// Returns one synthetic run per seed, whose metrics are geometric means over the cells. `side` is 0 (before) or 1.
+fn geometric_means(cells: &[[ComparisonSide; 2]], side: usize) -> ComparisonSide {
+    let seeds = cells.iter().map(|sides| sides[side].runs.len()).min().unwrap_or(0);
     let runs = (0..seeds).map(|seed| {
         let mut logarithms = BTreeMap::<&ComparedMetric, Vec<f64>>::new();
         for sides in cells {
-            let metrics = sides[sweep].runs[seed].metrics.iter();
-            let is_common = |metric| sides.iter().all(|side| side.values(metric).is_some());
-            for (metric, value) in metrics.filter(|entry| is_common(entry.0)) {
+            let metrics = sides[side].runs[seed].metrics.iter();
+            let is_common = |metric| sides.iter().all(|runs| runs.values(metric).is_some());
+            for (metric, value) in metrics.filter(|&(metric, _)| is_common(metric)) {
                 logarithms.entry(metric).or_default().push(value.ln());
             }
         }
@@ -149,8 +151,8 @@ fn property_changes(
     changes.collect()
 }
 
-/// Classifies a property's violation counts, before and after. `None` means that it is not reported. If theory
-/// guarantees the property, one violation is significant. Otherwise it is not, as some cells always differ by chance.
+/// Classifies a property's violation counts, before and after. `None` means that it is not reported. If the
+/// configuration guarantees the property in theory, one violation is significant. Other properties vary by chance.
 fn change(
     violations: [usize; 2],
     runs: [usize; 2],

@@ -1,4 +1,4 @@
-//! The request rate of each step (measurement) of a benchmark, and the search for the highest sustainable rate.
+//! The request rates of a benchmark. A *step* measures one rate, and *passes* if it meets the benchmark's thresholds.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -25,8 +25,8 @@ pub enum Pace {
     Ramp,
 }
 
-/// Searches for the highest rate at which a step passes: doubles the rate until a step fails, and then bisects. The
-/// rates just below and above the limit are measured again until two steps agree, so one noisy step cannot decide.
+/// Searches for the highest rate at which a step passes. It doubles the rate until a step fails, and then bisects. One
+/// step may be noisy, so the highest passing and lowest failing rates are repeated until two results agree.
 #[derive(Debug, Default)]
 pub struct Ramp {
     by_rate: BTreeMap<u32, StepResults>,
@@ -77,7 +77,7 @@ impl Ramp {
 }
 
 impl Pace {
-    /// Returns its rate, if that is fixed.
+    /// Returns the operations per second, or `None` for a closed loop or a ramp.
     pub fn rate(self) -> Option<u32> {
         if let Pace::Rate(rate) = self { Some(rate) } else { None }
     }

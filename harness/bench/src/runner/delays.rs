@@ -1,4 +1,4 @@
-//! Tracks *delays*: intervals in which a benchmark's load generator was behind its schedule, as for lack of CPU.
+//! Tracks *delays*: intervals in which a benchmark's load generator fell behind schedule, for example for lack of CPU.
 //!
 //! These delays inflate the latency of every operation that was scheduled or in flight at the time. Subtracting them
 //! gives a lower bound for the server's own latency. A result is trusted only if it holds with and without them.
@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::generator::TICK;
 
 pub(super) struct GeneratorDelays {
+    /// The part of the benchmark after its warm-up. Only delays within it count towards `total`.
     measured: Range<Instant>,
     /// When the generator's periodic timer should fire next. A late tick reveals a delay even if no operation is due.
     next_tick: Instant,
@@ -20,7 +21,6 @@ pub(super) struct GeneratorDelays {
     recent: VecDeque<(Range<Instant>, Duration)>,
     /// Delays older than this can no longer affect an operation, and are forgotten.
     horizon: Duration,
-    /// The total delay within `measured`, which is the part of the benchmark after its warm-up.
     pub(super) total: Duration,
 }
 
@@ -37,7 +37,7 @@ impl GeneratorDelays {
         GeneratorDelays { measured, next_tick, recent: VecDeque::new(), horizon, total }
     }
 
-    /// Records a delay if `now` is over `LATENESS_MAX` past the `expected` time of an action. Returns whether it is.
+    /// Records a delay if something `expected` earlier is more than `LATENESS_MAX` late. Returns whether it did.
     #[inline]
     pub(super) fn record_if_late(&mut self, expected: Instant, now: Instant) -> bool {
         let is_late = now > expected + LATENESS_MAX;
@@ -63,6 +63,7 @@ impl GeneratorDelays {
         };
         let (first, sum_before_first) =
             &self.recent[self.recent.partition_point(|(delay, _)| delay.end <= start)];
+        // This is all delay until now, minus all delay before `start`.
         (*sum_before_last + (last.end - last.start))
             .saturating_sub(*sum_before_first + (start - first.start))
     }

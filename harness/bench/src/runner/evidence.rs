@@ -1,9 +1,9 @@
 //! Checks that a benchmark's step (its measurement at one request rate) is meaningful, beyond meeting its thresholds.
 //!
 //! Operations must succeed outside of faults, the requested load must be applied, and a load spike must overload the
-//! server. Every node must answer its share of the operations, because they go to any free connection, so a dead node
-//! barely shows in the percentiles. Most problems are *gaps*: they make the verdict unknown, not invalid. A `Recording`
-//! holds a step's raw measurements, and `Step` summarizes it. A `Period` is before, during or after faults or a spike.
+//! server. Every node must answer its share too: operations use any free connection, so latencies hide a dead node.
+//! Most problems are *gaps* in the evidence: they make the verdict unknown, not invalid. A `Recording` holds a step's
+//! raw measurements, and `Step` summarizes them. A `Period` is the time before, during or after the faults or spike.
 
 use checker::{Reason, Undecided};
 use plan::fault::FaultTag;
@@ -42,13 +42,13 @@ pub(super) fn problems(benchmark: &Benchmark, recording: &Recording) -> Vec<Prob
     default_error_limit(benchmark, recording).into_iter().chain(problems).collect()
 }
 
-fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
+fn has_error_limit(benchmark: &Benchmark, period: Period) -> bool {
     benchmark.thresholds.iter().any(|threshold| threshold.limits_errors(period))
 }
 
-/// Checks the default threshold for `errors`, if the user set none and nothing disturbs the step. `None` if it is met.
+/// Checks the default limit on errors. It applies only without faults, a spike or a limit of the user. `None` if met.
 fn default_error_limit(benchmark: &Benchmark, recording: &Recording) -> Option<Problem> {
-    let has_own_limit = limits_errors(benchmark, Period::Before);
+    let has_own_limit = has_error_limit(benchmark, Period::Before);
     if benchmark.has_faults_or_spike() || has_own_limit || recording.scheduled_count() == 0 {
         return None;
     }
@@ -63,7 +63,7 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
         return Some(Reason::NothingSucceeded.because("no operation was answered"));
     }
     let timeline = recording.timeline.as_ref()?;
-    let is_limited = |period| limits_errors(benchmark, period);
+    let is_limited = |period| has_error_limit(benchmark, period);
     let must_recover = benchmark.thresholds.iter().any(Threshold::is_recovery_limit);
     let missing = recording.troubles.missing;
     let detail = if timeline.fails_before() && !is_limited(Period::Before) {
@@ -89,7 +89,7 @@ fn never_successful_kind(recording: &Recording) -> Option<Undecided> {
     (recording.service_times.count() > 0).then(|| Reason::OperationUnused.because(detail))
 }
 
-/// Reports a node that stopped answering and never answered again. Latencies on such a node are only lower bounds.
+/// Reports a node that stopped answering for good. Its requests are recorded with only a lower bound of their latency.
 fn silent_node(benchmark: &Benchmark, recording: &Recording) -> Option<Undecided> {
     let is_silent = recording.estimates.lower_bounds > 0 && recording.service_times.count() > 0;
     (is_silent && !may_lose_members(benchmark))
@@ -104,11 +104,12 @@ fn missed_rate(benchmark: &Benchmark, recording: &Recording, step: &Step) -> Opt
             "the generator was behind its schedule for {percent:.0}% of the time"
         )));
     }
+    // `lag` is the growth of the queueing delay. If the user set a throughput threshold, that one decides instead.
     let growth = recording.lag().filter(|_| {
         step.saturated && !benchmark.thresholds.iter().any(Threshold::is_throughput_limit)
     })?;
-    let is_generator_limit = step.is_generator_busy() || recording.generator_delay >= growth;
-    let reason = if is_generator_limit { Reason::LateGenerator } else { Reason::RateNotReached };
+    let is_generator_slow = step.is_generator_busy() || recording.generator_delay >= growth;
+    let reason = if is_generator_slow { Reason::LateGenerator } else { Reason::RateNotReached };
     Some(reason.because(format!(
         "the rate was not reached, and the wait of operations grew by {growth:.1?}"
     )))

@@ -29,10 +29,11 @@ impl RespMapping for ObjectMapping {
         connection: &mut Connection,
         invocation: &Invocation,
     ) -> Result<Answer, FailedStep> {
-        let Invocation { f, key, value } = invocation;
+        let Invocation { f: function, key, value } = invocation;
         let [owner, lease] =
             &["owner", "lease_ms"].map(|name| fields::number(value, name).unwrap_or(0).to_string());
-        let result = match (f, value) {
+        let replica_version = None;
+        let result = match (function, value) {
             (Function::Read, _) => {
                 Value::Int(read(connection, key).await?.map_or(0, |text| integer(&text)))
             }
@@ -42,9 +43,9 @@ impl RespMapping for ObjectMapping {
             }
             (Function::Acquire, _) => {
                 if !set_if(connection, &["SET", key, owner, "NX", "PX", lease]).await? {
-                    return Ok((Value::Bool(false), None));
+                    return Ok((Value::Bool(false), replica_version));
                 }
-                // The prefix `UNCERTAIN` makes the operation indeterminate, not failed: the client may hold the lock.
+                // The client may hold the lock now. An error that starts with `UNCERTAIN` is recorded as indeterminate.
                 let uncertain = |error| {
                     let message = format!("UNCERTAIN acquired, but without a token: {error}");
                     RequestError::Refused(message)
@@ -54,12 +55,12 @@ impl RespMapping for ObjectMapping {
             (Function::Release, _) => {
                 Value::Bool(request_integer(connection, &["DELEX", key, "IFEQ", owner]).await? == 1)
             }
-            _ if f.name() == "renew" => Value::Bool(
+            _ if function.name() == "renew" => Value::Bool(
                 set_if(connection, &["SET", key, owner, "IFEQ", owner, "PX", lease]).await?,
             ),
-            _ => return Err(unsupported(f)),
+            _ => return Err(unsupported(function)),
         };
-        Ok((result, None))
+        Ok((result, replica_version))
     }
 }
 

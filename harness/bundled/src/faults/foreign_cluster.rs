@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use workloads::BoxFuture;
 use workloads::connection::Connection;
 
-/// Stops the leftover cluster when awaited or dropped. Returns whether the log of the node under test shows a contact.
+/// Stops the leftover cluster when awaited or dropped. Yields whether the node under test has logged its connections.
 pub(crate) type StopLeftover = BoxFuture<'static, Result<bool>>;
 
 /// The most keys that `sample_keys` returns. The fault must wait while the second cluster writes and deletes each one.
@@ -30,7 +30,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) fn sample_keys(directory: &Path) -> Vec<String> {
     let mut keys = Vec::new();
     // A node that was killed in its first start has no files to read, and so no keys.
-    let _ = salvage(directory, &mut |found, _| {
+    let _ = salvage(directory, &mut |found, _progress| {
         if let Salvaged::Entry(entry) = found {
             keys.push(String::from_utf8_lossy(&entry.key).into_owned());
         }
@@ -51,13 +51,13 @@ pub(crate) async fn populate_data_dir(config: Config, keys: &[String]) -> Result
     config.limits = store::Limits::default();
     config.limits.deadline_ms = REQUEST_TIMEOUT.as_millis() as u64;
     let mut result = Ok(());
-    let delete = async { result = write_and_delete(address, keys).await };
-    Node::start(config).await?.run_until(delete).await?;
+    let run_client = async { result = write_and_delete(address, keys).await };
+    Node::start(config).await?.run_until(run_client).await?;
     result
 }
 
-/// Starts the leftover cluster. A temporary node joins it under the name and addresses of the node under test (that of
-/// `config`) and stops, so the cluster keeps dialling these addresses. `node_dir` has the log of the node under test.
+/// Starts the leftover cluster. `config` and `node_dir` belong to the node under test. A temporary node joins the
+/// cluster with the name and addresses of that node, and then stops. The cluster keeps dialling these addresses.
 pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<StopLeftover> {
     let mut config = new_cluster(config);
     let tested = config.members.iter().find(|member| member.node == config.node);
@@ -65,7 +65,7 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
     // Connecting a UDP socket sends nothing, but selects the local IP address that has a route to the node under test.
     let route = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
     route.connect(tested.peer)?;
-    let mut port_holders = Vec::new();
+    let mut port_holders = Vec::new(); // Kept open so that no port is chosen twice.
     for member in &mut config.members {
         let peer = TcpListener::bind((route.local_addr()?.ip(), 0))?;
         member.node = format!("{LEFTOVER_PREFIX}-{}", member.node);
@@ -109,14 +109,14 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
     let log = node_dir.join("node.log");
     let count_mentions =
         move || std::fs::read_to_string(&log).map(|text| text.matches(LEFTOVER_PREFIX).count());
-    let before = count_mentions()?;
+    let earlier_mentions = count_mentions()?;
     Ok(Box::pin(async move {
         drop(stop);
         for node in running {
             node.await??;
         }
         drop(directory);
-        Ok(count_mentions()? > before)
+        Ok(count_mentions()? > earlier_mentions)
     }))
 }
 

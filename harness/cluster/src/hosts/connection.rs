@@ -31,8 +31,8 @@ use crate::tasks::{JoinSet, spawn_blocking};
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a call may take beyond its own timeout. A slower call is assumed to hang on the host's disk.
 const CALL_TIMEOUT: Duration = Duration::from_mins(1);
-/// The connection counts as lost after this time without a message. A host removes its partition rules by itself after
-/// `LEASE` without contact. This timeout is shorter, so a run fails before it could miss that removal.
+/// The connection counts as lost after this time without a message. A host that hears nothing for `LEASE` heals its
+/// partitions by itself. This timeout is shorter, so the run fails before a partition can end unnoticed.
 const SILENCE_TIMEOUT: Duration = LEASE.saturating_sub(Duration::from_secs(2));
 /// The file in the node's log directory that receives standard error of the agent and of `ssh`, `docker` or `kubectl`.
 const TRANSPORT_LOG: &str = "host.log";
@@ -82,7 +82,7 @@ pub(super) struct PendingCall {
 }
 
 impl PendingCall {
-    /// Blocks the thread until the reply arrives. It avoids `block_on`, which could take an outer one's wake-ups.
+    /// Blocks until the reply arrives. A `block_on` here could consume the wake-ups of one that the caller is inside.
     pub(super) fn wait<T: DeserializeOwned>(self) -> Result<T> {
         let reply = self.reply.recv_timeout(self.limit);
         let result = reply.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.limit)));
@@ -91,7 +91,7 @@ impl PendingCall {
 }
 
 impl Connection {
-    /// Starts the agent for `node` on `host`. Its logs are written to the local `directory`.
+    /// Starts `binary`, a copy of this program, as the agent for `node` on `host`. Logs go to the local `directory`.
     pub(super) async fn open(
         node: &str,
         host: &Host,
@@ -117,7 +117,7 @@ impl Connection {
 
     /// Tells the agent to exit, and waits until it has removed its files.
     pub(super) async fn close(&mut self) -> Result<()> {
-        self.agent.status()?;
+        self.agent.status()?; // Fails if the connection is already lost.
         self.agent.state().is_closing = true;
         // If this fails, the connection has ended already.
         let _ = self.agent.outbox.send(ToAgent::Leave);

@@ -64,11 +64,12 @@ impl FaultSpec {
         info.check_support(suite, path)?;
         let options_path = &[path, &[info.name.into()]].concat();
         info.node_selection.validate(&self.common(), options_path)?;
+        // Replace selectors such as `leader` by node names, and then let the kind of fault validate its own options.
         ResolvedSpec::new(self, suite, None, options_path)?.spec.0.validate(suite, options_path)?;
         self.timing().validate(suite, options_path)
     }
 
-    /// Whether the entry is conditional on a capability that the target lacks, so that the parser drops it.
+    /// Whether the entry asks to be skipped on a target without some capability, and this target lacks it.
     pub fn is_skipped(&self, suite: &Suite) -> bool {
         self.describe().skipped_without.is_some_and(|needed| !suite.cluster.supports(needed))
     }
@@ -95,13 +96,14 @@ impl FaultSpec {
 
     /// Whether the fault picks its nodes at random. If so, the run may replace a picked node that has not joined yet.
     pub fn targets_random_nodes(&self) -> bool {
-        let selects_none = || {
+        // `peers` lists only the other ends of links, not the nodes that the fault targets.
+        let names_none = || {
             self.clone()
                 .selectors_mut()
                 .iter()
                 .all(|(key, list)| *key == "peers" || list.is_empty())
         };
-        !self.changes_members() && self.describe().targets_random_nodes.unwrap_or_else(selects_none)
+        !self.changes_members() && self.describe().targets_random_nodes.unwrap_or_else(names_none)
     }
 
     /// Randomly chooses the acts for one occurrence of the fault. *Requires* selectors resolved to node names.
@@ -109,7 +111,7 @@ impl FaultSpec {
         self.0.draw(context, rng)
     }
 
-    /// Returns this fault with its options edited to hit the first of `nodes`, as its [`Targeting`] specifies.
+    /// Returns a copy of this fault that is aimed at the first of `nodes`. The fault's [`Targeting`] says how.
     #[must_use]
     pub fn with_target_node(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
         let mut entry = json!(self);

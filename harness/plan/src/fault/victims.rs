@@ -87,7 +87,7 @@ impl CommonOptions {
         victims.map(|node| context.for_whole_window(node)).collect()
     }
 
-    /// Returns as many random nodes as `at-once` asks for, or none if too few are unreserved during the time window.
+    /// Returns as many random nodes as `at-once` asks for, or none if too few are free (not reserved) in the window.
     pub fn choose_nodes(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
         let all = context.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
@@ -119,7 +119,7 @@ impl DrawContext<'_> {
         self.planned.iter().any(|other| other.may_reserve(node) && self.may_overlap(other))
     }
 
-    /// Whether `other` may overlap this window. True if either starts after N operations, and so at an unknown time.
+    /// Whether `other` may overlap this window. A fault with `after-operations` has no known start, so it always may.
     pub fn may_overlap(&self, other: &PlannedFault) -> bool {
         let FaultPeriod { at, lasting, after_operations } = self.window;
         after_operations.is_some() || other.may_overlap(at..at + lasting)

@@ -65,8 +65,8 @@ impl ScenarioSpec {
             repeat: self.repeat,
             timeout: self.timeout,
             overtime: self.overtime,
-            round: None,
-            live_tags: None,
+            round: None, // If set, all rounds would repeat the random choices of that round.
+            live_tags: None, // Only an interactive session (`schism up`) sets this.
             steps: self.steps().to_vec(),
         }
     }
@@ -101,7 +101,7 @@ impl Fault for Scenario {
             return Err(ValidationError::at(path, message)
                 .help(format!("there are: {}", BUILT_IN_SCENARIOS.keys().join(", "))));
         }
-        let result = Self::validate_act(&spec.act(suite, 0), suite, path);
+        let result = Self::validate_act(&spec.act(suite, 0), suite, path); // Any seed will do.
         // A built-in scenario's steps are not in the suite's file, so its errors point at the entry itself.
         result.map_err(|error| if spec.steps.is_empty() { error.truncated_to(path) } else { error })
     }
@@ -123,6 +123,7 @@ impl Fault for Scenario {
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = spec.act(context.suite, rng.random::<u32>().into());
+        // A step may target any node, so the act is planned only if no other fault has reserved a node.
         let all_nodes = CommonOptions::new(spec.timing(), Vec::new(), AtOnce::All);
         all_nodes.draw_group_act(context, rng, |_| act)
     }

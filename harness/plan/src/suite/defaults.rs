@@ -1,5 +1,5 @@
-//! Normalizes a parsed suite by unsetting the optional keys whose value equals their default. Setting some keys enables
-//! a check: `reap-every`, for example, requires that tombstones get removed. Writing down a default must not do that.
+//! Unsets the optional keys of a parsed suite that equal their default, so that writing down a default changes nothing.
+//! Otherwise it could: if `reap-every` is set at all, the run checks that tombstones get removed.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ impl Suite {
         self.cluster.unset_store_defaults();
         let bundled_store = TargetSpec::Named(store_options::BUNDLED_STORE_NAME.into());
         self.cluster.target.take_if(|spec| *spec == bundled_store);
-        // If the target inherits a port from `like` or a Compose file, `port` overrides it, and so must stay.
+        // A target may inherit a port from a built-in target (`like`) or a Compose file. Then `port` must stay.
         if let Some(TargetSpec::Described(target)) = &mut self.cluster.target
             && target.like.is_none()
             && target.compose.is_none()
@@ -33,6 +33,7 @@ impl Suite {
 impl ClusterSpec {
     /// Unsets the keys whose default depends on the target's capabilities. *Requires* a valid target.
     pub(super) fn unset_defaults_of_target(&mut self) {
+        // `append-holes` lets a power loss drop any sector of an append. Only the bundled store has it on by default.
         let default = !self.supports(Capability::FileOperations);
         self.append_holes.take_if(|value| *value == default);
     }

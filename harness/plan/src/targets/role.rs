@@ -104,7 +104,7 @@ pub struct NodeRole {
 }
 
 impl NodeRole {
-    /// Converts a role from a Docker Compose file. It gets the checks and port of `target` only if it serves clients.
+    /// Converts a role from a Docker Compose file. A role that serves clients inherits some settings of `target`.
     pub fn from_compose(role: compose::Role, target: &Description) -> NodeRole {
         let compose::Role { name, nodes, image, port, serves_clients } = role;
         let (image, clients) = (Some(image), Some(serves_clients));
@@ -122,7 +122,7 @@ impl NodeRole {
         }
     }
 
-    /// Returns the key `clients`. If it is absent, a role serves clients if it is under test and has no `like`.
+    /// Whether clients use these nodes. By default they do if the role is under test and does not set `like`.
     pub fn serves_clients(&self) -> bool {
         self.clients.unwrap_or(self.kind() == NodeKind::Tested && self.like.is_none())
     }

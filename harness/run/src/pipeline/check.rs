@@ -35,8 +35,8 @@ impl Pipeline<'_> {
                 check_history(&directory, &plan, command_findings.as_deref(), time_budget)?;
             anyhow::Ok((write_reports(&directory, &info, &plan, &history, &findings)?, findings))
         };
-        // A batch of runs stops its child processes with a signal, but a child should still finish checking. So a child
-        // does not wait for signals here. The handlers that it installed earlier remain, so a signal does not kill it.
+        // A batch starts each run as a child process, and stops it with a signal. A child should still finish checking,
+        // so it does not watch for signals here. The handlers that it installed earlier keep it from being killed.
         let checked = if self.is_child {
             Ok(check())
         } else {
@@ -45,7 +45,7 @@ impl Pipeline<'_> {
         let (summary, findings) = checked.map_err(|error| self.incomplete_run_error(error))??;
         (self.on_checked)(&summary, &findings)?;
         match &run_end.error {
-            // A violation in an incomplete run counts, but a valid prefix says nothing about the whole run.
+            // The run ended early. A violation still counts, but any other verdict covers only part of the run.
             Some(signal) if summary.verdict != Verdict::Invalid => {
                 let path = self.directory.path().display();
                 let text = format!(
@@ -62,11 +62,11 @@ impl Pipeline<'_> {
         // `origin` is the wall-clock start of the history, if there is a complete history file.
         let started = match (run_end.origin, &run_end.error) {
             // After a signal, the history recorded so far is checked.
-            (Some(origin), error) if error.is_none() || run_end.is_interrupted => origin,
+            (Some(start), error) if error.is_none() || run_end.is_interrupted => start,
             // Report a violation even if the harness failed later. Otherwise a retry of the run could hide it.
-            (Some(origin), Some(error)) if self.has_violation(run_end) => {
+            (Some(start), Some(error)) if self.has_violation(run_end) => {
                 self.observer.message(&format!("note: the run did not complete: {error}"));
-                origin
+                start
             }
             (_, error) => {
                 let text = error.as_deref().unwrap_or("it has no history");
@@ -99,7 +99,7 @@ impl Pipeline<'_> {
     }
 }
 
-/// Returns `text` as an error. Callers tell an interruption from a failure by the type [`Interrupted`].
+/// Returns `text` as an error. After SIGTERM ("terminated") or another signal, its type is [`Interrupted`].
 fn stop_error(run_end: &RunEnd, text: String) -> anyhow::Error {
     match (run_end.is_interrupted, text.starts_with("terminated")) {
         (true, true) => anyhow::Error::new(Interrupted("terminated")).context(text),
@@ -108,7 +108,7 @@ fn stop_error(run_end: &RunEnd, text: String) -> anyhow::Error {
     }
 }
 
-/// Reads and checks a run's history. Also runs the suite's external checkers, unless given their `command_findings`.
+/// Reads and checks a history. Also runs the suite's checker commands, unless `command_findings` has their results.
 fn check_history(
     directory: &RunDirectory,
     plan: &Plan,

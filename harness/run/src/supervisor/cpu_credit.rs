@@ -1,7 +1,7 @@
 //! Extends a deadline by *stall time*: the time in which nodes waited for a CPU, or the harness itself was not running.
 //!
 //! A hung server does not wait for a CPU, so it gets no extension. Extensions are limited, so on an overloaded machine
-//! a correct server can still miss its deadline. The history then records that, and checkers report no violation.
+//! a correct server can still time out. A `StarvedDeadline` in the history then tells checkers not to blame it.
 
 use std::time::Duration;
 
@@ -49,10 +49,10 @@ impl StallAllowance {
             }
             Expiry::Missed => Ok(None),
             Expiry::Starved => {
-                let mut note = StarvedDeadline::default();
-                note.waited_ms = millis(whole_wait.stall_time);
-                note.elapsed_ms = millis(whole_wait.length);
-                supervisor.run.recorder.record_note(&note).map(|()| None)
+                let mut starved = StarvedDeadline::default();
+                starved.waited_ms = millis(whole_wait.stall_time);
+                starved.elapsed_ms = millis(whole_wait.length);
+                supervisor.run.recorder.record_note(&starved).map(|()| None)
             }
         }
     }
@@ -60,6 +60,7 @@ impl StallAllowance {
 
 /// Decides what happens when a deadline passes. `period` is the whole wait: `timeout` plus the extensions `granted`.
 fn decide_expiry(timeout: Duration, granted: Duration, period: Period) -> Expiry {
+    // A stall shorter than `LOST_MIN` (200 ms) is ignored, because it occurs on idle machines too.
     let uncompensated_stall = period.stall_time.saturating_sub(granted);
     let available = timeout.saturating_mul(EXTENSION_FACTOR_MAX).saturating_sub(granted);
     if uncompensated_stall < Period::LOST_MIN {

@@ -1,18 +1,18 @@
 //! `schism explore`: a coverage-guided fuzzer that runs random plans until the time is up, and collects distinct bugs.
 //!
-//! ```text
-//! state -generate-> ExploredRun -run-> RunOutcome -record-> state -save-> explore.json, page
-//!                                     a new bug -> FollowUp: replay, shrink
-//! ```
+//! Each iteration generates a plan, runs it, records the outcome in the [`ExplorationState`], and saves that to
+//! `explore.json`. Meanwhile, a second thread replays and shrinks one bug at a time (its *follow-up*).
 //!
-//! A second thread replays and shrinks one bug at a time (its *follow-up*), while the search for others goes on.
+//! The first runs try the built-in fault scenarios. Of the later runs, half get a new random plan. The others mutate
+//! the plan of a run that showed rare behaviour, such as a new log line (see `corpus`).
 //!
-//! The first runs try the built-in fault scenarios. Of the later runs, half get a new random plan. The other half keep
-//! three quarters of the random choices of a run that reached a rare *coverage mark*, such as a log line (see
-//! `corpus`). Random faults often have no effect. So the exit code treats a run as valid if it is unknown only because
-//! a fault had no effect (checker `faults`) or no tombstone was removed (`reaping`). The code is 1 if this or an
-//! earlier, resumed invocation found a bug. It is 255 after an interrupt or five *incomplete* runs in a row, which the
-//! harness failed to finish. It is 2 if a run was incomplete, at least half were unknown, or no fault ever took effect.
+//! The exit code is:
+//! - 1 if the exploration has found a bug, even before it was resumed.
+//! - 255 after an interrupt, or after five *incomplete* runs (which the harness failed to finish) in a row.
+//! - 2 if a run was incomplete, at least half of the verdicts were unknown, or no fault ever took effect.
+//!
+//! Random plans often miss their aim. So the exit code does not count a run as unknown merely because a fault had no
+//! effect (checker `faults`), or because no tombstone was removed (checker `reaping`).
 
 mod corpus;
 mod explored_run;
@@ -56,11 +56,11 @@ const TIME_BUDGET: &str = "--time-budget=10s";
 /// The parameters of one invocation of `schism explore`.
 #[derive(Clone)]
 pub struct Explorer {
-    /// The directory of the exploration.
+    /// Where the state, the report and the runs that found bugs are saved.
     pub directory: PathBuf,
     /// Runs the plans, and enforces the time limit.
     pub executor: Executor,
-    /// The run numbers to execute; each seeds one plan. `None`: continue after the numbers that were already used.
+    /// The seeds of the plans to run, also called *run numbers*. `None` continues after those already used.
     pub seeds: Option<Seeds>,
     /// Whether to stop at the first new bug.
     pub fail_fast: bool,
@@ -108,7 +108,7 @@ impl Explorer {
         }
     }
 
-    /// Whether the saved run of `bug` is here. If the exploration is split into parallel shards, only one has it.
+    /// Whether the directory has the run that found `bug`. If a search is split among machines, only one has it.
     fn has_saved_run(&self, bug: &Bug) -> bool {
         self.directory.join(&bug.directory).is_dir()
     }
@@ -159,9 +159,10 @@ impl<'s> ActiveExploration<'s> {
 
     fn execute(&self) -> Result<()> {
         let initial_runs = &InitialRuns::for_space(&self.state().space);
-        let mut scope = Scope::default();
-        scope.not_checked.clone_from(&initial_runs.not_checked);
-        self.state().results.scope.merge(&scope);
+        // The report's `Scope` says what was and was not checked. Add the scenarios that this machine cannot run.
+        let mut skipped = Scope::default();
+        skipped.not_checked.clone_from(&initial_runs.not_checked);
+        self.state().results.scope.merge(&skipped);
         let result = std::thread::scope(|scope| {
             let (run_ended, ended_runs) = mpsc::channel();
             scope.spawn(move || self.follow_up(initial_runs, &ended_runs));

@@ -1,19 +1,19 @@
-//! Shrinks a failure to the smallest plan and script that still show the same anomaly.
+//! Shrinks a failing run to the smallest plan that still shows the same anomaly.
 //!
 //! A failing run has a thousand operations and a dozen faults, of which only a few matter. The search runs smaller
 //! candidate plans, and accepts one if the same checker finds the same anomaly in most of its runs. The steps are:
 //!
-//! 1. Replay the whole plan, which is the result if nothing smaller fails. Only a plan that has failed is ever saved.
+//! 1. Replay the whole plan. If it fails again and nothing smaller does, it is the result.
 //! 2. Halve a long fault schedule for as long as it still fails (`halving`).
 //! 3. Convert the history to a *script*, a fixed list of timed operations and faults. `first_script` tries only the
 //!    operations of the checker's counterexample, then all operations on its key, then the whole history.
-//! 4. Remove operations, then faults, then idle time, then nodes. Operations go first because, without its partition,
-//!    an anomaly may need a hundred operations and luck to recur, and few of them could then be removed.
+//! 4. Remove operations, then faults, then idle time, then nodes. The order matters: with a fault removed first, the
+//!    anomaly might recur only by luck in a hundred operations, and then few of those could be removed.
 //!
 //! A short script that depends on a race fails only sometimes, so many copies of it run at once, each on its own keys
 //! ([`Plan::copies`]). If no script shows the anomaly, clients keep generating random operations, and only faults are
-//! removed. If the plan has a *scenario* (a hand-written sequence of steps), its steps are removed instead. Each
-//! candidate needs real runs, so the search has a deadline, at which it returns the best plan so far.
+//! removed. If the plan has a *scenario* (a hand-written sequence of steps), its steps are removed instead. At its
+//! deadline, the search returns the best plan so far. Only a plan that has failed is ever saved.
 //!
 //! Source: Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002 (`ddmin`).
 
@@ -67,7 +67,7 @@ pub struct ShrinkOptions {
     pub output_file: PathBuf,
     /// Directory for the runs of candidates, which is removed afterwards.
     pub scratch: PathBuf,
-    /// Runs the candidates.
+    /// Runs each candidate in a child process.
     pub executor: Executor,
 }
 
@@ -76,18 +76,18 @@ pub struct ShrinkOptions {
 pub struct AnomalyFilter<'w> {
     /// The checker that reported the anomaly.
     pub checker: Option<&'w str>,
-    /// The kind of anomaly.
+    /// The kind of anomaly, and the checker that reports it.
     pub signature: Option<&'w Signature>,
 }
 
 impl AnomalyFilter<'_> {
-    /// Returns the first of `all` that matches this filter, if possible one that the `preferred` checker reported.
+    /// Returns the first of `all` that matches this filter. Those of the checker named `preferred` take precedence.
     fn select<'s>(self, all: &'s [Signature], preferred: Option<&str>) -> Option<&'s Signature> {
-        let wanted = all.iter().filter(|own| {
-            self.checker.is_none_or(|checker| checker == own.checker)
-                && self.signature.is_none_or(|wanted| wanted == *own)
+        let matching = all.iter().filter(|found| {
+            self.checker.is_none_or(|checker| checker == found.checker)
+                && self.signature.is_none_or(|wanted| wanted == *found)
         });
-        wanted.min_by_key(|found| Some(found.checker.as_str()) != preferred)
+        matching.min_by_key(|found| Some(found.checker.as_str()) != preferred)
     }
 }
 
@@ -112,8 +112,8 @@ struct Shrinker<'s> {
     plan: Plan,
     signature: Signature,
     copies: u32,
-    /// Whether a candidate must show the anomaly in all of its runs, not just in most. It is set if the first script
-    /// did so as a single copy: shrinking must not turn that into a race, since no other copies would make it reliable.
+    /// Whether a candidate must fail in all of its runs, not just in most. It is set if one copy of the first script
+    /// failed every time. Only one copy runs from then on, so a smaller script that depends on a race would be flaky.
     requires_all_runs: bool,
     halved_plan: Option<Plan>,
     print_progress: &'s dyn Fn(&str),
@@ -137,17 +137,19 @@ impl ShrinkOptions {
         plan.suite.pcap = false;
         let findings: Vec<Finding> = batch::read_json(&directory.findings())?;
         let history = run::checking::read_history(&directory.history())?;
-        // `Symptom::all` puts the suite's known failures last, so that a new anomaly is preferred.
-        let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
+        // A symptom is one kind of anomaly. Those that the suite lists as known failures come last, so a new one wins.
+        let is_interrupted = false;
+        let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, is_interrupted);
         let symptoms = Symptom::all(&findings, Some(&history), known.as_ref());
         let kinds: Vec<_> = symptoms.into_iter().map(|symptom| symptom.signature).collect();
-        let Some(kind) = wanted.select(&kinds, plan.suite.found_by.as_deref()).cloned() else {
+        let expected_checker = plan.suite.found_by.as_deref();
+        let Some(kind) = wanted.select(&kinds, expected_checker).cloned() else {
             let run = directory.path().display();
             let checker = wanted.checker.map_or_default(|name| format!(" found by {name}"));
             bail!(NoViolation(format!("{run} shows no violation{checker}")));
         };
-        let unlisted = known.map_or_default(|known| known.unexpected_findings(&findings));
-        let anomalies = matching_anomalies(&findings, &unlisted, &kind);
+        let unexpected = known.map_or_default(|known| known.unexpected_findings(&findings));
+        let anomalies = matching_anomalies(&findings, &unexpected, &kind);
         let operations = history.operations().len();
         report(&format!("{kind}: {operations} operations, {}", describe_faults(&plan)));
         let has_scenario =

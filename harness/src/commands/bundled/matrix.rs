@@ -82,27 +82,28 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
         );
     }
     let started = Instant::now();
-    let search = arguments.search.start(reporter)?;
+    let batch = arguments.search.start(reporter)?;
     // A tally counts the verdicts of one cell's runs. Its `agreement` is Valid if they confirm the cell's predictions.
-    let (tallies, run_result) = run_cells(&search, &matrix, &indexes, print_error);
+    let (tallies, run_result) = run_cells(&batch, &matrix, &indexes, print_error);
+    // The reporter writes result files, such as JUnit XML. Each cell becomes one test case in them.
     for tally in tallies.values() {
         let cell = tally.cell;
         reporter.add(Run {
             message: describe_mismatches(tally).join("\n"),
             duration_ms: tally.total_time.as_millis() as u64,
-            directory: Some(search.runs_dir.join(&cell.suite.suite)).filter(|dir| dir.exists()),
+            directory: Some(batch.runs_dir.join(&cell.suite.suite)).filter(|dir| dir.exists()),
             ..reporter.new_case(&file_name, &cell.title(), tally.agreement())
         });
     }
     let text = render(&matrix, &tallies);
-    let scope = search.executor.scope();
+    let scope = batch.executor.scope(); // What the runs did and did not check.
     reporter.add_summary_case(&file_name, &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(tallies.values().map(CellTally::agreement));
     let location = if verdict == Verdict::Valid || tallies.is_empty() {
         String::new()
     } else {
-        format!("; runs that differ from the prediction are in {}", search.runs_dir.display())
+        format!("; runs that differ from the prediction are in {}", batch.runs_dir.display())
     };
     let runs: u64 = tallies.values().map(CellTally::run_count).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };

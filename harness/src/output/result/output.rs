@@ -75,7 +75,7 @@ impl ResultFormat {
         self.print_json_line(&NdjsonEvent::RunEnded(run));
     }
 
-    /// Prints the result of a batch. JSON has all runs in `record`; other formats print only the summary, `report`.
+    /// Prints the result of a batch. JSON lists every run, from `record`. The other formats print only the summary.
     pub(crate) fn print_result(
         self,
         record: &BatchRecord,

@@ -1,5 +1,5 @@
 //! Changes cluster membership by running the commands `list`, `add`, `remove` and `leave` of a target defined in YAML.
-//! Each is a template that runs on an existing member, `via`. Its variable `subject` is the node that joins or leaves.
+//! A command runs on an existing member, called `via`. In its template, `subject` is the node that joins or leaves.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -35,7 +35,7 @@ impl YamlTarget {
         let templates = self.templates(self.example_variables(node));
         templates.render_command("membership", list)?;
         // Render the other commands with a made-up subject, to find errors in their templates before the run.
-        let templates = with_subject(templates, "n2", 2, [10, 0, 0, 2].into());
+        let templates = with_subject(templates, "n2", /* number */ 2, [10, 0, 0, 2].into());
         templates.render_command("membership", &[&add[..], remove, leave].concat()).map(drop)
     }
 
@@ -54,10 +54,9 @@ impl YamlTarget {
             words.contains(&peer.name.as_str())
                 || words.contains(&peer.address.ip().to_string().as_str())
         });
-        let view = MembershipView {
-            lacks_epoch: true,
-            ..MembershipView::new(0, listed.map(|peer| peer.name.clone()))
-        };
+        // `list` reports no *epoch* (a version number of the member list), so the epoch 0 is only a placeholder.
+        let members = listed.map(|peer| peer.name.clone());
+        let view = MembershipView { lacks_epoch: true, ..MembershipView::new(0, members) };
         ensure!(
             view.has_member(&node.name),
             "`membership.list` does not print the node's own name or IP address"
@@ -65,7 +64,7 @@ impl YamlTarget {
         Ok(view)
     }
 
-    /// Returns the next command for `change`, or an empty one if it has begun. Fails if `via` cannot list members.
+    /// Returns the next command for `change`, or an empty one if the member list already shows the change.
     async fn next_command(&self, via: &NodeContext, change: &Change) -> Result<Vec<String>> {
         let MembershipCommands { add, remove, leave, .. } = self.commands(via)?;
         let view = self.list_members(via).await?;

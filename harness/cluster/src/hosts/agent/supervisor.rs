@@ -37,18 +37,18 @@ struct Supervisor {
     outbox: Sender<FromAgent>,
 }
 
-/// Starts the thread, with the node's files in `home`. `calls` carries (id, call); closing it kills the node.
+/// Starts the thread. `calls` carries each call with the id for its reply. Closing that channel kills the node.
 pub(super) fn spawn(
-    home: &Path,
+    node_dir: &Path,
     calls: UnboundedReceiver<(u64, NodeCall)>,
     outbox: Sender<FromAgent>,
 ) -> Result<JoinHandle<()>> {
-    let log = OpenOptions::new().read(true).append(true).create(true).open(home.join(LOG));
-    let log = log.with_context(|| format!("failed to create the log in {}", home.display()))?;
+    let log = OpenOptions::new().read(true).append(true).create(true).open(node_dir.join(LOG));
+    let log = log.with_context(|| format!("failed to create the log in {}", node_dir.display()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let (home, unsent) = (home.to_owned(), Vec::new());
+    let (node_directory, unsent) = (node_dir.to_owned(), Vec::new());
     let supervisor =
-        Supervisor { node_directory: home, instance: None, sync_watch: None, log, unsent, outbox };
+        Supervisor { node_directory, instance: None, sync_watch: None, log, unsent, outbox };
     Ok(std::thread::spawn(move || block_on(&runtime, supervisor.run(calls))))
 }
 
@@ -70,12 +70,13 @@ impl Supervisor {
     async fn handle_call(&mut self, call_id: u64, call: NodeCall) {
         let instance = self.instance.as_mut().context("the node was not created");
         let result = match call {
+            // On a remote host, the node gets neither a network namespace nor a root file system of its own.
             NodeCall::Create(setup) => Instance::create(*setup, None, None).map(|instance| {
                 self.instance = Some(instance);
                 Value::Null
             }),
             NodeCall::Request(request) => instance.and_then(|node| node.handle_request(request)),
-            NodeCall::Order(order) => async { instance?.execute(order).await }.await,
+            NodeCall::Order(command) => async { instance?.execute(command).await }.await,
             NodeCall::Run { environment, words: argv, timeout } => {
                 return self.reply_later(call_id, async move {
                     command::run(&argv, &environment, timeout).await
@@ -115,7 +116,7 @@ impl Supervisor {
         // If the process cannot be inspected, the next command fails and reports the cause.
         let exit = instance.exit_status().unwrap_or_default();
         let status = ProcessStatus { exit, waited: instance.cpu_wait() };
-        // Long output is split, and only the last message reports the exit. After a read error, a later call resumes.
+        // Split long output, and report an exit only in the last message. After a read error, the next call continues.
         let log_length = self.log.metadata().map_or(0, |file| file.len());
         while (&self.log)
             .take(OUTPUT_BYTES_MAX)

@@ -19,20 +19,20 @@ const PACKET_BITS_MIN: u64 = 66 * 8;
 /// Above this rate limit in bits per second, the time to send a small packet is hidden by the emulator's own overhead.
 /// The limit then shows only in throttled or dropped packets, not in the mean delay.
 const MEASURABLE_RATE_MAX: u64 = 10_000_000;
-/// A fault gets credit for lost or altered packets only if probability × packet count is at least this.
+/// Lost or altered packets count as the effect of a fault only if its probability × packet count is at least this.
 const EXPECTED_PACKETS_MIN: f64 = 0.01;
 /// An effect counts as certain if it is expected this many times: the chance of none is then one in half a billion.
 const CERTAIN_COUNT_MIN: f64 = 20.0;
 
-/// Records as evidence what happened to packets on the `impaired` links between two readings of the counters.
+/// Records as `evidence` whether the impairment `fault.how` showed on its links between two readings of the counters.
 pub fn measure_links(
-    impaired: &ImpairAct,
+    fault: &ImpairAct,
     before: &LinkStatistics,
     after: &LinkStatistics,
     evidence: &mut Evidence,
 ) {
-    let sum = sum_increase(&impaired.links, before, after);
-    evidence.set_effective(shows_impairment(&impaired.how, &sum));
+    let sum = sum_increase(&fault.links, before, after);
+    evidence.set_effective(shows_impairment(&fault.how, &sum));
     for (name, value) in named_measurements(&sum) {
         evidence.note(name, value);
     }
@@ -43,12 +43,12 @@ pub fn measure_links(
 /// *Errors*: if the counters prove that the configured impairment was not applied.
 pub(crate) fn measure_wan(wan: &ImpairAct, counters: &LinkStatistics) -> Result<Wan> {
     let sum = sum_increase(&wan.links, &LinkStatistics::new(), counters);
-    let note =
+    let measured =
         Wan(named_measurements(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
     if lacks_expected_effect(&wan.how, &sum) {
-        bail!("the links did not show the impairment {}: {}", wan.how, json!(note));
+        bail!("the links did not show the impairment {}: {}", wan.how, json!(measured));
     }
-    Ok(note)
+    Ok(measured)
 }
 
 /// Returns the measurements with their names, without those that are zero.
@@ -66,7 +66,7 @@ fn named_measurements(sum: &LinkCounters) -> Vec<(&'static str, u64)> {
     counts.into_iter().filter(|(_, count)| *count > 0).chain(mean).collect()
 }
 
-/// Returns the increase of the counters between two readings, summed over `links`.
+/// Returns the increase of the counters between two readings, summed over `links` (a `Grudge` is a set of links).
 fn sum_increase(links: &Grudge, before: &LinkStatistics, after: &LinkStatistics) -> LinkCounters {
     let read = |reading: &LinkStatistics, link: &(String, String)| {
         reading.get(link).copied().unwrap_or_default()
@@ -100,6 +100,7 @@ fn zip_counters(
 /// Returns whether the counters show at least one requested effect, and lack none that was almost certain to occur.
 fn shows_impairment(impairment: &Impairment, sum: &LinkCounters) -> bool {
     let mean = mean_delay(sum);
+    // Reordered packets skip the delay, which lowers the mean. Otherwise, only jitter can lower it.
     let delay_min = if impairment.reorder > 0.0 {
         half_of_expected_delay(impairment)
     } else {

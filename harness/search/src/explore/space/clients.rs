@@ -1,4 +1,5 @@
 //! Randomizes the clients of a run of `schism explore`: their number, request rate, keys and placement on nodes.
+//! [`Choices`] makes each random choice and records it under a name, so that a later run can reuse it.
 
 use std::time::Duration;
 
@@ -20,12 +21,12 @@ const ABANDON_RATIO: f64 = 0.05;
 /// Limits the rate of abandoned requests, because each may require starting a new client process.
 const ABANDONED_PER_SECOND_MAX: f64 = 2.0;
 
-/// Rejects a suite in which a workload checks only *deadlines*, such as "answers within 5 s". An exploration would have
-/// nothing to check: it drops deadlines, because they hold only under the suite's own faults and load.
+/// Rejects a suite in which a workload checks only *deadlines*, such as "answers within 5 s". Deadlines hold only under
+/// the suite's own faults and load, so an exploration drops them, and would have nothing left to check.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
     for load in suite.workloads.iter().chain(&suite.explore_workloads) {
         let workload = load.workload.build();
-        let checkers = workload.checkers(1, &Budget::default());
+        let checkers = workload.checkers(1, &Budget::default()); // Assumes one replica per key.
         let is_deadline = |name: &str| name.parse().is_ok_and(Property::is_deadline);
         let is_measurement = |name| ["activity", "service", "staleness"].contains(&name);
         let has_only_deadlines = checkers
@@ -65,8 +66,8 @@ pub fn vary(suite: &mut Suite, choices: &mut Choices) {
         let is_per_node = load.placement == Placement::PerNode;
         let clients_min =
             if is_per_node { load.clients.min(suite.cluster.nodes as u32) } else { 1 };
-        let has_placement = target.supports(Capability::Placement);
-        vary_workload(load, has_placement, adds_deletes, suite.phases.warm_up, choices);
+        let reports_replicas = target.supports(Capability::Placement);
+        vary_workload(load, reports_replicas, adds_deletes, suite.phases.warm_up, choices);
         load.clients = load.clients.max(clients_min);
     }
 }
@@ -83,10 +84,10 @@ pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
     }
 }
 
-/// `has_placement` says that the target reports which nodes hold a key, as the bundled store does.
+/// `reports_replicas`: the target reports which nodes hold a key. The bundled store does, and has the features below.
 fn vary_workload(
     load: &mut Load,
-    has_placement: bool,
+    reports_replicas: bool,
     adds_deletes: bool,
     warm_up: Duration,
     choices: &mut Choices,
@@ -96,14 +97,15 @@ fn vary_workload(
     let mut choose =
         |choice: &str, labels: &[String]| choices.choose(&name(choice), labels.iter().zip(0..));
     let mut variation = Variation::new(&mut choose);
-    variation.has_long_lived_keys = has_placement;
-    variation.has_long_values = has_placement;
-    variation.has_causal_contexts = has_placement;
+    variation.has_long_lived_keys = reports_replicas;
+    variation.has_long_values = reports_replicas;
+    variation.has_causal_contexts = reports_replicas;
     variation.adds_deletes = adds_deletes;
     load.workload.vary(&mut variation);
+    // `requests` is the average number per operation. `is_searched` says that a checker searches for a valid order.
     let Variation { requests, is_searched, keeps_clients: false, .. } = variation else { return };
-    // A few clients are soon all blocked on a partitioned node. But 40 are too many for a linearizability search.
-    let many_clients = (has_placement && !is_searched).then_some(40);
+    // With few clients, all soon block on a partitioned node. But 40 are too many for that search.
+    let many_clients = (reports_replicas && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(many_clients));
     let base_rate =
         load.rate.as_ref().map_or(DEFAULT_RATE / requests, |rate| rate.highest_since(warm_up));
@@ -111,7 +113,7 @@ fn vary_workload(
     load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, OPEN_LOOP_RATE_MAX)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
-    let may_pin_clients = has_placement && load.placement == Placement::Any;
+    let may_pin_clients = reports_replicas && load.placement == Placement::Any;
     if may_pin_clients && choices.one_in(&name("clients stay with a node"), 2) {
         load.placement = Placement::PerNode;
     }

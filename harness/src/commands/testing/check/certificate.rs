@@ -1,5 +1,5 @@
-//! `--certificate` and `--verify`. A certificate is a JSON proof of the verdict on one property, which can be verified
-//! without repeating the search. It has one *claim* per key: valid, invalid with a counterexample, or unknown.
+//! `schism check --certificate` and `--verify`. A certificate is a JSON proof of the verdict on one property. Verifying
+//! it is cheaper than checking. It has one *claim* per key: valid, invalid with a counterexample, or unknown.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -38,7 +38,7 @@ pub(super) fn issue(
     );
     let certificate = property.certificate(history, settings);
     let certificate = certificate.context("no certificate exists for this property")?;
-    // Some histories need a second checker for `property`, such as etcd's model for linearizability.
+    // The history may imply a second checker for `property`. For example, an etcd history implies a model of etcd.
     let implied = checker::selection::implied_checker(history, property, settings)
         .map(|checker| checker.name());
     let mut violations = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
@@ -51,7 +51,7 @@ pub(super) fn issue(
     );
     let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))?;
-    // The verifier may reach a verdict despite an unknown claim, as for a key on which no operation was answered.
+    // An unknown claim does not always prevent a verdict, for example if no operation on its key was answered.
     let is_undecided = || {
         !matches!(certificate::verify(history, &certificate), Ok(Verdict::Valid | Verdict::Invalid))
     };
@@ -79,12 +79,12 @@ pub(super) fn verify(
     let verdict = certificate::verify(history, &certificate)
         .with_context(|| format!("{name} proves nothing about this history"))?;
     let property = certificate.property;
-    let mut saved = run.map_or_default(RecordedRun::saved_findings);
-    saved.retain(|finding| {
+    let mut saved_violations = run.map_or_default(RecordedRun::saved_findings);
+    saved_violations.retain(|finding| {
         checks_property(finding, property) && finding.verdict() == Verdict::Invalid
     });
     ensure!(
-        verdict != Verdict::Valid || saved.is_empty(),
+        verdict != Verdict::Valid || saved_violations.is_empty(),
         "{name} proves nothing about this run, whose workload found a violation of {property} that no certificate covers"
     );
     let undecided = (verdict == Verdict::Unknown).then(|| {
@@ -96,6 +96,7 @@ pub(super) fn verify(
     let proof = proof.with_anomalies(anomalies).with_undecided(undecided);
     assert_eq!(proof.verdict(), verdict, "a verified certificate has the verdict of its claims");
     let mut findings = vec![proof];
+    // In the model `RegisterObserved`, a failed compare-and-set counts as a read of some other value.
     let observes = certificate.keys.iter().any(|key| key.model == Some(Kind::RegisterObserved));
     let failed_cas = if observes { FailedCas::ObservedDifference } else { FailedCas::DidNotHappen };
     // A proof says little if all reads or updates failed, or if it ignores their results, so report these cases too.
