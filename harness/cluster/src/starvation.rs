@@ -2,7 +2,7 @@
 //!
 //! `/proc/<pid>/schedstat` reports how long a thread was runnable but waited for a CPU (see Linux's
 //! `Documentation/scheduler/sched-stats.rst`). Samples of it give each node's total wait, and its longest *streak*:
-//! consecutive sampling intervals in which it did almost nothing but wait. A new process counts from zero.
+//! consecutive sampling intervals in which it did almost nothing but wait. The count restarts with the node.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -48,7 +48,7 @@ impl StallTimer {
     }
 }
 
-/// Each node's CPU waits in a period, across its restarts.
+/// Sums each node's CPU waits for one `StallTimer`, across the node's restarts.
 #[derive(Default)]
 struct CpuWaits {
     last: CpuWaitSample,
@@ -59,15 +59,15 @@ impl CpuWaits {
     /// Adds a sample, and returns the highest total wait of any node.
     fn add(&mut self, sample: CpuWaitSample) -> Duration {
         for (node, (pid, waited)) in sample {
-            let before = self.last.insert(node.clone(), (pid, waited));
-            let (_, before) = before.filter(|(old_pid, _)| *old_pid == pid).unwrap_or_default();
+            let previous = self.last.insert(node.clone(), (pid, waited));
+            let (_, before) = previous.filter(|(old_pid, _)| *old_pid == pid).unwrap_or_default();
             *self.totals.entry(node).or_default() += waited.saturating_sub(before);
         }
         self.totals.values().max().copied().unwrap_or_default()
     }
 }
 
-/// How long each node has waited for a CPU.
+/// CPU starvation over a whole run, for its history: each node's total wait and longest streak.
 #[derive(Debug, Default)]
 pub struct Starvation {
     /// Time from the first sample to the last.

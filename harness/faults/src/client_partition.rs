@@ -65,7 +65,7 @@ impl Fault for ClientPartition {
         rng: &mut ChaCha8Rng,
     ) -> TimedActs<Self> {
         let make_act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };
-        // A fault such as a kill *reserves* its nodes against other faults. A partition may overlap it, so ignore that.
+        // Faults such as `kill` *reserve* their nodes, so that other faults avoid them. This fault need not.
         let nodes =
             if spec.nodes.is_empty() { cx.suite.client_nodes() } else { spec.nodes.clone() };
         let options = CommonOptions { nodes, ..spec.common() };
@@ -84,6 +84,7 @@ impl Fault for ClientPartition {
 
     fn nemesis(ClientPartitionAct { nodes, drop }: ClientPartitionAct) -> Partition {
         let clients = [CLIENTS.to_owned()];
+        // The nemesis (injector) of `partition` does the work. A `Grudge` is Jepsen's term for a set of blocked links.
         Partition::nemesis(match drop {
             Direction::Both => Grudge::halves(&clients, &nodes),
             Direction::Requests => Grudge::one_way(&clients, &nodes),

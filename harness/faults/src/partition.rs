@@ -1,8 +1,8 @@
 //! The `partition` fault: drops packets between some nodes.
 //!
-//! The *shape* (such as halves or bridge) determines the topology, and the seed which nodes are on which side. A link
-//! is blocked while any active fault blocks it. Most shapes are applied and healed at once, but a `swizzle` isolates
-//! nodes one after another and reconnects them in another order. The shapes follow Jepsen's `jepsen.nemesis`.
+//! The *shape* (such as `halves`) says which links are blocked, and the seed picks the nodes for each side. A link is
+//! blocked while any active fault blocks it. Most shapes are applied and healed at once, but a `swizzle` isolates nodes
+//! one after another and reconnects them in another order. The shapes follow Jepsen's `jepsen.nemesis`.
 
 use std::collections::BTreeMap;
 
@@ -124,13 +124,13 @@ impl Fault for Partition {
 
     fn draw(spec: &PartitionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let PartitionSpec { shapes, primaries_of, .. } = spec;
+        // Usually the whole cluster is split. If `nodes` names several roles, only their nodes are.
         let subset = spec.selection().partitioned_subset(cx.suite, cx.follows_leader);
         let all = subset.unwrap_or_else(|| cx.suite.node_names());
         if let Some(key) = primaries_of {
-            let configuration = configuration::active_at(cx.suite, cx.planned, cx.window.at);
+            let members = configuration::active_at(cx.suite, cx.planned, cx.window.at);
             let target = cx.suite.cluster.target();
-            let primaries = target.keyspaces().map(|ring| ring.primaries(&configuration, key));
-            let primaries = primaries.unwrap_or_default();
+            let primaries = target.keyspaces().map_or_default(|ring| ring.primaries(&members, key));
             return vec![cx.for_whole_window(spec.direction.links_between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
@@ -147,6 +147,7 @@ impl Fault for Partition {
         let has_random_shape = spec.shapes.iter().any(|shape| *shape != Shape::Datacentre);
         let splits_in_halves = spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty();
         OptionsInfo {
+            // Whether `nodes: leader` isolates the leader alone, instead of a side that includes it.
             leader_is_sole_target: spec.shapes.contains(&Shape::Swizzle)
                 || !spec.selection().may_add_nodes_to_leader(),
             targets_random_nodes: Some(spec.nodes.is_empty() && has_random_shape),

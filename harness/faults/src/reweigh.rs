@@ -21,7 +21,7 @@ fault_options! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Reweighing {
-    /// The candidates. The first that is a member and has a different weight is chosen.
+    /// The candidates, in order of preference.
     pub nodes: Vec<String>,
     /// The new weight.
     pub weight: u32,
@@ -66,6 +66,7 @@ impl Fault for Reweigh {
         })
     }
 
+    /// Picks the first candidate whose weight would change, and whose new weight leaves enough replicas for each key.
     fn narrow_to_eligible(
         act: &Reweighing,
         members: &MembershipSnapshot,

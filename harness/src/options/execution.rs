@@ -16,7 +16,7 @@ use store_cli::Failure;
 use super::check::CheckerOptions;
 use crate::output::{exit_code, print_error};
 
-/// How long a cancelled run may take to stop its nodes and write its reports. Its checkers' time budget is added.
+/// How long a cancelled run may take to stop its nodes and write its reports, apart from the time for its checkers.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default, PartialEq, Args)]
@@ -52,7 +52,7 @@ impl ExecutorOptions {
 
     /// Returns an executor that kills unfinished runs at the time limit or on a signal.
     pub(crate) fn executor(&self, network_mode: NetworkMode) -> Result<Executor, Failure> {
-        let jobs = self.jobs.and_then(|jobs| jobs.0);
+        let jobs = self.jobs.and_then(|Jobs(count)| count);
         Executor::new(jobs, self.time_limit, network_mode.as_argument()).map_err(Failure::harness)
     }
 
@@ -69,8 +69,8 @@ impl ExecutorOptions {
     }
 }
 
-/// Returns the exit code from the `verdict` of the finished runs and the executor's `result`. Reaching the time limit
-/// turns valid into unknown. Any other error is a harness failure.
+/// Returns the exit code, given the `verdict` of the finished runs and the executor's `result`. If the time limit left
+/// runs unfinished, a valid verdict becomes unknown. Any other error is a harness failure.
 pub(crate) fn final_exit_code(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
     match result {
         Ok(()) => Ok(exit_code(verdict)),

@@ -13,8 +13,8 @@ use plan::targets::{Capability, ResolvedTarget};
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
 
-/// The durations of warm-up, fault and recovery for lightweight targets. They are long enough that three seeds give a
-/// 99th percentile, and that every operation scheduled during the fault is sent or dropped before the clients stop.
+/// The durations of warm-up, fault and recovery for *lightweight* targets, which start quickly. Three seeds then give
+/// enough samples for a 99th percentile, and the requests queued during the fault drain before the clients stop.
 const LIGHTWEIGHT_PHASES_MS: [u64; 3] = [1200, 2500, 300];
 /// Phase durations for external servers, which take longer to accept clients, and may have to elect a leader.
 const EXTERNAL_PHASES_MS: [u64; 3] = [6000, 6000, 4000];
@@ -86,14 +86,14 @@ impl Fault {
         lasting: Option<Duration>,
         targets: &[Arc<ResolvedTarget>],
     ) -> (String, Column) {
-        let value = self.to_possible_value().expect("no fault is hidden");
+        let clap_value = self.to_possible_value().expect("no fault is hidden");
         let are_lightweight = targets.iter().all(|target| target.info.is_lightweight);
-        let [warm_up_min, default_ms, recovery] =
+        let [warm_up_min_ms, default_ms, recovery] =
             if are_lightweight { LIGHTWEIGHT_PHASES_MS } else { EXTERNAL_PHASES_MS };
         // The fault-free baseline is at least as long as the fault.
-        let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up_min.into());
+        let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up_min_ms.into());
         let lasting = lasting.unwrap_or(Duration::from_millis(default_ms));
-        let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
+        let (about, ms) = (clap_value.get_help().expect("each has a comment"), lasting.as_millis());
         // Target the leader: with random nodes, a few seeds might hit only followers, whose loss most servers tolerate.
         let targets_leader =
             matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
@@ -110,10 +110,10 @@ impl Fault {
             fault.unwrap_or_default()
         );
         let column = serde_yaml::from_str(&text).expect("a test parses every ready-made column");
-        (value.get_name().to_owned(), Column { preset: Some(self), ..column })
+        (clap_value.get_name().to_owned(), Column { preset: Some(self), ..column })
     }
 
-    /// Returns the beginning of the fault's YAML in a suite. `column` appends the times and the closing braces.
+    /// Returns the beginning of the fault's YAML in a suite. The caller appends the times and closing braces.
     fn yaml_prefix(self) -> Option<&'static str> {
         Some(match self {
             Fault::None => return None,

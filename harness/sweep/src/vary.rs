@@ -1,5 +1,4 @@
-//! Builds the grid of runs for `schism sweep SUITE --vary NAME=A,B`: a row per combination of values, a column per
-//! fault.
+//! Builds the runs of `schism sweep SUITE --vary NAME=A,B`: a row per combination of values, and a column per fault.
 
 use std::str::FromStr;
 
@@ -48,13 +47,16 @@ pub fn vary(
     variations: &[Variation],
     faults: &FaultSelection,
 ) -> Result<Grid> {
-    let keeps_faults = faults.kinds.is_empty();
-    ensure!(!keeps_faults || faults.lasting.is_none(), "with a suite, --lasting needs --fault");
-    let variants = variants(file, text, variations)?;
-    let targets = variants.iter().map(|variant| variant.suite.cluster.target()).collect_vec();
-    let columns = faults.columns(&[], &targets)?;
+    let keeps_suite_faults = faults.kinds.is_empty();
+    ensure!(
+        !keeps_suite_faults || faults.lasting.is_none(),
+        "with a suite, --lasting needs --fault"
+    );
+    let rows = variants(file, text, variations)?;
+    let targets = rows.iter().map(|row| row.suite.cluster.target()).collect_vec();
+    let columns = faults.columns(/* defaults */ &[], &targets)?;
     let mut grid = Grid::default();
-    for RowSuite { name, suite } in variants {
+    for RowSuite { name, suite } in rows {
         let row = heading(&name, &suite.about);
         for (fault, column) in &columns {
             let suite = Suite {
@@ -71,7 +73,7 @@ pub fn vary(
             validate(&suite).map_err(|error| anyhow!("--fault does not fit {name}: {error}"))?;
             grid.push(&row, &heading(fault, &column.about), suite).preset = column.preset;
         }
-        if keeps_faults {
+        if keeps_suite_faults {
             let column = if suite.faults.is_empty() {
                 heading("none", "The suite has no faults.")
             } else {
@@ -99,8 +101,8 @@ fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<RowS
             Suite::parse_with(file, text, &values.into_iter().collect()).map_err(|error| {
                 if name.is_empty() { error } else { error.with_context(&format!("with {name}")) }
             })?;
-        // Ignore the suite's `known-failures`: a sweep reports all violations, and fails only on those that theory
-        // rules out.
+        // A sweep shows every violation, so ignore `known-failures`. It fails only if a configuration violates a
+        // property that it should guarantee, such as fresh reads with R + W > N.
         suite.known_failures.clear();
         Ok(RowSuite { name: if name.is_empty() { suite.suite.clone() } else { name }, suite })
     });
@@ -110,7 +112,8 @@ fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<RowS
 /// Fails if two rows have the same suite, because the sweep would compare a configuration with itself.
 fn ensure_distinct_rows(grid: &Grid) -> Result<()> {
     let mut rows: Vec<RowSuite> = Vec::new();
-    for cell in grid.cells.iter().step_by(grid.faults.len()) {
+    let first_column = grid.cells.iter().step_by(grid.faults.len());
+    for cell in first_column {
         let suite = Suite { suite: String::new(), about: String::new(), ..cell.suite.clone() };
         if let Some(equal) = rows.iter().find(|row| row.suite == suite) {
             bail!(

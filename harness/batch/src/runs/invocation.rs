@@ -1,7 +1,8 @@
 //! One execution of a `schism` command, as recorded in `batch.json`: its command line, its runs, and how it ended.
 //!
-//! A *batch* runs suites with seeds. Other commands, such as `explore` (an *exploration*), report test cases, which
-//! also have the type `Run`. A *shard* is one CI job's part of the work; `schism merge` combines the shards.
+//! A *batch* runs each of some suites with each of some seeds. Other commands, such as `explore` (an *exploration*),
+//! report *test cases*: named results, such as one for each bug found. Both are stored as `Run`s. A *shard* is one CI
+//! job's part of the work; `schism merge` combines the shards.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -28,8 +29,7 @@ pub struct Invocation {
     /// The planned runs, if it is a batch.
     #[serde(flatten)]
     pub(super) selection: Option<Selection>,
-    /// The directory in which `batch.json` was first written. `None` for a batch, whose paths follow from suite and
-    /// seed.
+    /// Where `batch.json` was first written. A batch needs none, because its run paths follow from suite and seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) directory: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -39,7 +39,7 @@ pub struct Invocation {
     /// The error that ended the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// The runs that were started. An active run is listed as `CutShort`, which stays true if the process is killed.
+    /// The runs that were started. A run is listed as `CutShort` until it ends, in case this process is killed.
     pub runs: Vec<Run>,
 }
 
@@ -92,8 +92,8 @@ impl Invocation {
         batch_shard.or(exploration_shard).unwrap_or(Shard::UNSHARDED)
     }
 
-    /// Returns its test cases, unless it is a shard of one of the `merged` explorations, whose cases replace them. A
-    /// completed shard still returns its cases with the verdict unknown, so that other shards cannot hide them.
+    /// Returns the test cases to report. If this shard is part of a `merged` exploration, the merged cases replace its
+    /// own. But if it completed, we keep its cases with an unknown verdict, so that other shards cannot hide them.
     pub(super) fn unmerged_cases(
         &self,
         merged: &[MergedExploration],
@@ -104,7 +104,7 @@ impl Invocation {
         self.runs.iter().filter(move |run| !self.is_batch() && (!is_merged || is_unknown(run)))
     }
 
-    /// Whether it was interrupted, and a later one of `all` completed the same command line, apart from `--results`.
+    /// Whether it was interrupted and later run to completion with the same arguments (ignoring `--results`).
     pub(super) fn was_rerun_in(&self, all: &[Invocation]) -> bool {
         let arguments_of =
             |other: &Invocation| shlex::split(&other.arguments).map(without_results_option);
@@ -142,17 +142,16 @@ impl Invocation {
                 Some(old) => Some(current.join(run.directory.as_ref()?.strip_prefix(old).ok()?)),
             });
             for (number, attempt) in (1..).zip(&mut run.retried) {
-                let moved = moved.as_ref().map(|path| attempt_directory(path, number));
-                attempt.directory = moved.filter(|path| path.is_dir());
+                let attempt_path = moved.as_ref().map(|path| attempt_directory(path, number));
+                attempt.directory = attempt_path.filter(|path| path.is_dir());
             }
             run.directory = moved.filter(|path| path.is_dir());
         }
     }
 
     pub(super) fn is_merged_into(&self, merged: &[MergedExploration]) -> bool {
-        let shard = self.exploration.as_ref();
-        shard
-            .is_some_and(|own| merged.iter().any(|exploration| exploration.calls.contains(&own.id)))
+        let Some(shard) = &self.exploration else { return false };
+        merged.iter().any(|exploration| exploration.calls.contains(&shard.id))
     }
 
     /// Returns why its results are incomplete. `None` if its runs already show that, or a retry in `all` replaces it.

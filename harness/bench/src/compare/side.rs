@@ -41,13 +41,13 @@ pub(crate) struct ComparisonSide {
     pub(crate) runs: Vec<ComparedRun>,
 }
 
-/// One finished repetition of a benchmark.
+/// A *round*: one finished repetition of a benchmark.
 pub struct BenchRound {
-    /// The run directory.
+    /// The run directory of this round.
     pub directory: PathBuf,
     /// The results that were read from it.
     pub bench: Bench,
-    /// Set if a regression gate (a comparison with a baseline) did not pass this round: "the gate against X failed".
+    /// Why this round did not pass a *regression gate* (a comparison with a baseline), if it was part of one.
     pub(crate) failed_gate: Option<String>,
 }
 
@@ -77,7 +77,7 @@ impl BenchRound {
         conditions
     }
 
-    /// Returns the conditions (load, machine, failure) of each round. A regression gate compares only like ones.
+    /// Returns each round's conditions (load, machine, failure). A gate compares only rounds whose conditions match.
     pub fn gate_conditions(rounds: &[BenchRound]) -> Vec<RunConditions> {
         let conditions = |round: &BenchRound| {
             round.conditions().with_rates(round.bench.steps.iter().map(Step::name))

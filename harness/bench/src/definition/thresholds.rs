@@ -1,8 +1,8 @@
 //! Thresholds such as `p99=20ms`, which decide whether a benchmark passes.
 //!
-//! A threshold applies to a *step* (the measurement at one request rate), or to its *period* before, during or after a
-//! fault or load spike. An operation that failed or was *shed* (dropped unsent, because no connection was free in time)
-//! counts as slower than any limit. Otherwise a server could pass by refusing every slow request.
+//! A threshold applies to a *step* (the measurement at one request rate), or to one *period* of it: before, during or
+//! after a fault or load spike. The load generator *sheds* (drops) an operation if no connection is free in time. A
+//! shed or failed operation counts as slower than any limit, or else a server could pass by refusing slow requests.
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -117,7 +117,7 @@ impl Threshold {
         !matches!(self.limit, Limit::Throughput(_))
     }
 
-    /// Checks the measurements of one step. A missed limit is unknown if the load generator was too short of CPU time.
+    /// Checks the measurements of one step. If a CPU-starved load generator may explain a miss, the result is unknown.
     pub(crate) fn check(self, recording: &Recording) -> Result<Check, Undecided> {
         let step = Step::of(recording);
         let sample = recording.sample(self.period);
@@ -138,8 +138,8 @@ impl Threshold {
         }
     }
 
-    /// Returns successful operations per second, counting the extra time that the server needed for its backlog. If 1 %
-    /// fewer operations were scheduled than requested, the rate is scaled up by that much. `None` for an empty period.
+    /// Returns successful operations per second, or `None` for an empty period. The time includes what the server
+    /// needed for its backlog. If the generator scheduled fewer operations than requested, we scale the rate up.
     fn rate(self, recording: &Recording) -> Option<f64> {
         let sample = recording.sample(self.period);
         let seconds = (sample.duration + sample.queue_growth).as_secs_f64();
@@ -151,7 +151,7 @@ impl Threshold {
     }
 
     fn may_be_missed_by_generator(self, recording: &Recording, step: &Step) -> bool {
-        let is_missed = |outcome: LimitResult| outcome.0 == Ok(false);
+        let is_missed = |(is_met, _): LimitResult| is_met == Ok(false);
         let is_busy = step.is_generator_busy();
         let mut sample = recording.undelayed_sample(self.period);
         match self.limit {

@@ -1,7 +1,8 @@
 //! A suite: the cluster, the operations of its clients, and the faults injected meanwhile.
 //!
 //! A suite is a YAML file. It makes no random choices: a [`Plan`](crate::Plan) draws those from a seed, such as which
-//! node is partitioned when. Every error, including an unknown key, is reported with its file, line and column.
+//! node is partitioned when. Every error, including an unknown key, is reported with its file, line and column. In this
+//! example, the *target* (the database under test) is the store bundled with schism, with quorums of 2 out of 3.
 //!
 //! ```yaml
 //! suite: example
@@ -97,6 +98,7 @@ pub struct Suite {
     /// Default values for `{{name}}` in the suite's values, which `schism sweep --vary` overrides.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub variables: BTreeMap<String, String>,
+    // For example `linearizability`, if that checker should find the planted `bug` below.
     /// The checker that `selftest` and `shrink` expect to fail. It does not affect the verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found_by: Option<String>,

@@ -31,7 +31,7 @@ pub trait Target: Send + Sync {
         Ok(())
     }
 
-    /// Initializes `nodes` once they are ready. It is called for each *group* (nodes with one role), and then for all.
+    /// Initializes `nodes` once they are ready. Called for each *group* (such as the routers), and then for all nodes.
     async fn setup(&self, _: &Suite, _: SetupScope, _nodes: &[NodeContext]) -> Result<()> {
         Ok(())
     }
@@ -52,7 +52,7 @@ pub trait Target: Send + Sync {
         None
     }
 
-    /// Returns the interface for membership changes, if any. With it, spare nodes stay stopped until they join.
+    /// Returns the interface for membership changes, if any. Nodes that are not members yet start only on joining.
     fn membership(&self) -> Option<&dyn MembershipApi> {
         None
     }
@@ -63,7 +63,7 @@ pub trait Target: Send + Sync {
 pub enum SetupScope {
     /// The members of one group, before the groups that depend on them start.
     Group,
-    /// All members, which are to form one cluster.
+    /// All members. The target should join them into one cluster.
     Cluster,
 }
 
@@ -73,8 +73,7 @@ pub trait Leader: Send + Sync {
     /// Returns whether the node leads, and its position in the replicated log.
     async fn leadership(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership>;
 
-    /// Makes the node the primary. Called only if the target lists
-    /// [`Capability::Failover`](super::Capability::Failover).
+    /// Makes the node the leader. Called only if the target's `TargetInfo` lists `Capability::Failover`.
     async fn promote(&self, node: &NodeContext, _timeout: Duration) -> Result<()> {
         bail!("the target cannot promote {}", node.name)
     }

@@ -15,13 +15,13 @@ pub(crate) const NOT_A_REPLICA: &str = "NOTREPLICA";
 /// The value of a read's `version` field in the history if it was an ordinary read, sent in place of a local read.
 pub(crate) const INFERRED_VERSION: &str = "INFERRED from an ordinary read";
 
-/// The `version` of an ordinary read of a partitioned node, which can only have returned its own copy.
+/// The `version` field of an ordinary read of a partitioned node, which can only have returned its own copy.
 pub(crate) const ISOLATED_READ_VERSION: &str = "isolated read";
 
 const NOT_COMPARED: &str = "the replicas were not compared, because the client has no local reads";
 
-/// Returns a history note that disables the convergence check of `keyspace`, because more nodes answered local reads
-/// than a key has `replicas`. An empty answer may then come from a node that does not own the key.
+/// Returns a note that disables the convergence check of `keyspace`. It is for the case that more nodes answered local
+/// reads than a key has `replicas`. An empty answer may then come from a node that does not own the key.
 pub(crate) fn unknown_replicas_note(
     keyspace: &str,
     answering_nodes: usize,
@@ -40,7 +40,7 @@ pub(crate) fn unknown_replicas_note(
 
 /// Returns a note that `keyspace` has no local reads. If the suite requires them, the note makes the verdict Unknown.
 pub(crate) fn unsupported_note(keyspace: &str, is_required: bool) -> Limits {
-    let limitation = if is_required {
+    let limitation: Gap = if is_required {
         Reason::NoLocalReads.because(NOT_COMPARED).into()
     } else {
         Gap::scope(format!(
@@ -55,13 +55,13 @@ pub(crate) fn unsupported_keyspaces(history: &History) -> Vec<String> {
     history.notes_of::<Limits>().filter_map(|note| note.no_local_reads).collect()
 }
 
-/// Returns an Unknown finding for each workload that lacks local reads, although the suite requires the convergence
-/// check or the workload has no other check.
+/// Returns an Unknown finding for each workload that lacks local reads but needs them. It needs them if the suite
+/// requires the convergence check, or if all its checkers either use local reads or merely count successes.
 pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Finding> {
     let checks_only_convergence = |keyspace: &str| {
         let mut workloads = plan.suite.workloads.iter().map(|config| &config.workload);
         workloads.find(|workload| workload.keyspace() == keyspace).is_some_and(|workload| {
-            let checkers = workload.checkers(1, &Budget::default());
+            let checkers = workload.checkers(/* replicas */ 1, &Budget::default());
             let mut needs = checkers.iter().map(|checker| checker.needs());
             workload.compares_replicas()
                 && needs.all(|it| it.replicas == ReplicaReads::AllLocal || it.checks_activity)

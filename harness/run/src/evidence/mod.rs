@@ -7,8 +7,8 @@
 //! 3. The cluster was available afterwards: each workload completed a read and an update after the last fault. Each
 //!    function (such as `cas`) and each node that worked before the first fault also worked after the last.
 //!
-//! Missing evidence (a *gap*) makes a run Unknown. This module only reads the plan and the history, with its *notes*
-//! (entries that the harness wrote). During the run, `warm_up`, `recovery_phase` and `probes` wait for the evidence.
+//! Missing evidence (a *gap*) makes a run Unknown. This module only reads the plan and the history, including its
+//! *notes* (events of the harness itself). Other modules keep the run going until the evidence is there.
 
 pub mod crash_state;
 pub(crate) mod draws;
@@ -31,19 +31,20 @@ use crate::clients::local_reads;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.
 pub(crate) fn check_evidence(plan: &Plan, history: &History) -> Vec<Finding> {
+    // This note marks a history from `schism crash-points`, which only restarts a server and reads its data.
     if history.has_note::<CrashState>() {
         return crash_state::missing_reads(history).into_iter().collect();
     }
-    let recorded = findings_for_recorded_gaps(history);
+    let recorded_gaps = findings_for_recorded_gaps(history);
     if plan.suite.workloads.is_empty() {
-        return assess_without_workload(history).into_iter().chain(recorded).collect();
+        return assess_without_workload(history).into_iter().chain(recorded_gaps).collect();
     }
     let mut findings = checker::check_all(history, &checkers(plan));
     for config in &plan.suite.workloads {
         let workload = WorkloadHistory::new(&*config.workload.build(), history);
         findings.push(assess_workload(plan, &workload));
     }
-    findings.extend(recorded);
+    findings.extend(recorded_gaps);
     findings.extend(local_reads::unchecked_convergence(plan, history));
     let gaps = [
         find_key_outside_keyspaces(plan, history).map(|detail| Reason::StrayKey.because(detail)),
@@ -55,8 +56,8 @@ pub(crate) fn check_evidence(plan: &Plan, history: &History) -> Vec<Finding> {
     findings
 }
 
-/// Returns an Unknown finding for a run without a workload. If the user's own command drove the cluster instead, the
-/// run is Unknown only if a fault did not complete; its faults need not have affected any request.
+/// A run without a workload is Unknown, unless the user's own command used the cluster (a `CommandExit` note). Then it
+/// is Unknown only if a fault did not complete. Its faults need not have affected any request.
 fn assess_without_workload(history: &History) -> Option<Finding> {
     if !history.has_note::<CommandExit>() {
         let idle = Reason::NoWorkload.because("no workload ran, so there is no history to check");
@@ -74,7 +75,7 @@ pub fn fault_checker(plan: &Plan) -> checker::Faults {
 
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
     let mut faults = fault_checker(plan);
-    // A workload that checks the recovery from each fault reports those that hit no request, so don't report twice.
+    // Some workloads report by themselves when a partition hit no request. If all do, do not report it twice.
     let mut workloads = plan.suite.workloads.iter().map(|config| config.workload.build());
     if workloads.all(|workload| workload.hooks().and_then(RunHooks::recovery_tracker).is_some()) {
         faults = faults.allowing_idle_partitions();
@@ -134,8 +135,8 @@ fn check_updates_before_faults(
     let (acknowledged, missing): (Vec<_>, Vec<_>) = required
         .iter()
         .partition(|kind| workload.attempts_before_faults(kind).any(Attempt::succeeded));
-    // If the workload does not say which functions are updates, all are required. One that was never tried is excused,
-    // provided that another succeeded.
+    // If the workload does not say which functions are updates, `required` lists all. We ignore a function that was
+    // never tried, provided that another one succeeded.
     let was_tried = |kind: &OperationKind| workload.attempts_before_faults(kind).next().is_some();
     let Some(kind) = missing.into_iter().find(|kind| acknowledged.is_empty() || was_tried(kind))
     else {

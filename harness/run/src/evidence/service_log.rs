@@ -1,7 +1,7 @@
 //! Tracks availability: which nodes served which kinds of operations before the first fault, and since the last one.
-//! *Peers* are nodes that served concurrently before the faults, unlike successive leaders. All peers must serve again
-//! after the faults. These statistics only decide how long a run waits for recovery and which test requests it sends at
-//! its end. They do not affect the verdict, which depends on the history alone.
+//! *Peers* are nodes that served side by side before the faults; all of them must serve again afterwards. Nodes that
+//! served only while they were the leader need not. These statistics decide how long a run waits for recovery, and
+//! which requests it sends at its end to test that. The verdict depends on the history alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -14,7 +14,7 @@ use crate::evidence::workload_history::{is_in_keyspace, is_test_command};
 use crate::history::recorder::{Observer, Recorder};
 use crate::lock;
 
-/// A node with fewer successes per error is not a peer, because it may serve only the keys that it leads.
+/// A peer needs this many successes per error. A node with more errors may serve only the keys that it leads.
 const SUCCESSES_PER_ERROR_MIN: u64 = 8;
 /// A node that had no errors before the faults *relapses* (is unavailable again) after this many errors in a row.
 const RELAPSE_ERRORS: u64 = 3;
@@ -32,13 +32,13 @@ pub(crate) struct WorkloadStats {
     have_faults_begun: bool,
     /// When the last fault ended.
     pub(crate) healed_at: u64,
-    /// All operations that the workload can classify, taken together.
+    /// All operations together, except those for which `Workload::classify` returns no kind.
     pub(crate) all: OperationSeries,
     /// One series for all reads, one for all updates, and one for each function (such as `cas`) under its name.
     pub(crate) by_kind: BTreeMap<OperationKind, OperationSeries>,
     /// The kinds of the operations in flight, except those that began before the last fault ended.
     in_flight: BTreeMap<Process, Option<OperationKind>>,
-    /// The processes that still wait for the reply to a request from before the last fault ended.
+    /// The clients (Jepsen's *processes*) that still await the reply to a request from before the last fault ended.
     pub(crate) blocked_processes: BTreeSet<Process>,
 }
 
@@ -54,7 +54,7 @@ pub(crate) struct OperationSeries {
 #[derive(Clone, Default)]
 struct NodeStats {
     successes: u64,
-    /// How often this node succeeded right after another one. Peers often do; successive leaders do so once each.
+    /// How often it succeeded right after another node. Peers often do; a new leader does so only once.
     turns: u64,
     /// The number of errors after the node's first success.
     errors: u64,

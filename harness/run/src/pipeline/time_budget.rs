@@ -1,9 +1,9 @@
 //! A time limit for the checkers, which have no clock themselves.
 //!
-//! The search for a linearization is exponential in the worst case. The checker limits the number of search states,
-//! which gives the same result on every machine, but users also need a limit in seconds. So a thread sleeps until the
-//! time is up, and then sets the stop flag that every search polls. A search that is stopped returns `Unknown`, so a
-//! slow machine can cause more Unknown verdicts, but never a wrong one.
+//! Checking linearizability is a search that is exponential in the worst case. A [`Budget`] limits the number of search
+//! states, which gives the same result on every machine. Users also need a limit in seconds, so a thread sleeps until
+//! the time is up, and then sets the budget's stop flag. A stopped search returns `Unknown`, so a slow machine can
+//! cause more Unknown verdicts, but never a wrong one.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,9 +1,9 @@
 //! Detects crash loops that a node's restart policy would otherwise hide.
 //!
-//! An exit during start-up, or of a node with `may-exit`, is *tolerated*: the node is restarted, and no crash is
-//! reported. That is only right if the node eventually stays up. So after all faults have healed, its current process
-//! must run for 1.5 times the longest uptime of its earlier processes. A node that keeps exiting instead is recorded as
-//! crashed, or, if the cause is unclear, as a *gap*: an unexplained symptom that makes the verdict Unknown.
+//! Some exits are *tolerated*: those during start-up, and those of a node that the suite marks `may-exit`. The node is
+//! restarted, and no crash is reported. That is only right if it eventually stays up. So after the faults, its process
+//! must run 1.5 times as long as its longest earlier one. A node that keeps exiting is recorded as crashed. If the
+//! cause is unclear, we record a *gap* instead: an unexplained symptom that makes the verdict Unknown.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,7 +24,7 @@ const UPTIME_MARGIN: Duration = Duration::from_secs(1);
 pub(crate) struct StabilityWatch {
     start: Instant,
     has_announced_wait: bool,
-    /// The nodes whose crash loop is recorded. A gap does not end the wait, as another node may yet crash.
+    /// The nodes whose crash loop is already recorded. We keep watching the others, because they may still crash.
     looping_nodes: BTreeSet<String>,
 }
 
@@ -37,11 +37,12 @@ impl StabilityWatch {
         }
     }
 
-    /// Whether each restarted node is stable or in a crash loop, or further waiting cannot change the verdict.
+    /// Records new crash loops. Returns true once each node is stable or looping, or waiting cannot change the verdict.
     pub(crate) async fn is_over(&mut self, supervisor: &mut Supervisor<'_>) -> Result<bool> {
         supervisor.record_crashes()?;
         let suite = &supervisor.run.plan.suite;
-        let tests_anything = !suite.workloads.is_empty() || supervisor.run.session.is_some();
+        let is_interactive = supervisor.run.session.is_some();
+        let tests_anything = !suite.workloads.is_empty() || is_interactive;
         let may_be_valid = tests_anything && !supervisor.scheduler.has_seen_crash();
         if !may_be_valid || !suite.expects_recovery() {
             return Ok(true);
@@ -68,7 +69,7 @@ impl StabilityWatch {
         exits.iter().filter(|exit| exit.time > self.start).count()
     }
 
-    /// Returns a crash if the node has exited repeatedly during this wait, the last time after `phases.quiesce`.
+    /// Returns a crash if the node kept exiting during this wait, even after its time to settle (`phases.quiesce`).
     fn find_crash_loop(&self, supervisor: &Supervisor<'_>, name: &str) -> Option<Crash> {
         let exit = supervisor.cluster.nodes()[name].supervision.tolerated_exits.last()?;
         let is_late = exit.time > self.start + supervisor.run.plan.suite.phases.quiesce;
@@ -98,7 +99,7 @@ impl StabilityWatch {
                 crash.node
             )));
         }
-        // A lagging or silent peer may explain the loop, unless that peer exits too or depends on the looping node.
+        // The node may exit because a peer lags or does not answer. Ignore peers that exit too, or depend on this node.
         let mut peers = supervisor.cluster.probes();
         peers.retain(|name, _| {
             let dependencies = supervisor.cluster.nodes()[name].launch.depends_on.as_ref();

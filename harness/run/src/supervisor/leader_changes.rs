@@ -1,4 +1,5 @@
-//! Counts the leader changes since the faults began, for the report. The `Journal` collects each new leader seen.
+//! Counts the leader changes since the faults began, for the report. The `Journal` is the cluster's log of events. The
+//! harness polls the nodes for their roles, and adds each new leader that it sees to the journal.
 
 use std::collections::VecDeque;
 
@@ -28,7 +29,7 @@ impl LeaderChanges {
         if !cluster.watches_leaders() {
             return None;
         }
-        // This query updates the journal. A costly `leader` check is polled rarely, and may have missed an election.
+        // Poll once more, which updates the journal. Costly role queries run rarely, and may have missed an election.
         leadership::query_roles(cluster.probes()).await;
         let LeaderChanges { journal, initial } = self;
         let later = journal.take_new_leaders();
@@ -44,7 +45,8 @@ impl LeaderChanges {
     }
 }
 
-/// Counts how often a new node claims leadership. There may be several `leaders`; a new one displaces the oldest.
+/// Counts the `claims` (nodes seen to lead, in order) that replace one of the current `leaders`. A sharded cluster has
+/// several leaders at once, and we assume that a new one replaces the oldest.
 fn count_changes<T: PartialEq>(mut leaders: VecDeque<T>, claims: impl Iterator<Item = T>) -> u64 {
     let mut changes = 0;
     for node in claims {

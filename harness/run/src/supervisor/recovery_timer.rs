@@ -19,7 +19,7 @@ const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
 /// How long the cluster has had to recover from its faults, and how slowly it answers.
 pub(crate) struct RecoveryTimer {
     start: Instant,
-    /// The highest latency of a first successful reply from a recovering node.
+    /// The highest latency among the first successful replies that the nodes gave after the faults.
     pub(crate) slowest_answer: Duration,
     /// Grants extra time if an overloaded machine kept the nodes waiting for a CPU. All retry loops share it.
     allowance: Arc<Mutex<StallAllowance>>,
@@ -44,7 +44,7 @@ impl RecoveryTimer {
         self.start.elapsed()
     }
 
-    /// Resets the timer. The final reads may partition nodes to read each one alone, and the cluster must recover anew.
+    /// Resets the timer. The reads that end a run may isolate each node in turn, after which the cluster recovers anew.
     pub(crate) fn restart(&mut self) {
         self.start = Instant::now();
     }
@@ -73,7 +73,7 @@ impl RecoveryTimer {
 }
 
 impl Retries {
-    /// Backs off after `error`, and returns whether to retry: not after the deadline, nor after a node has crashed.
+    /// Sleeps after `error`, and returns true to retry. Returns false if the deadline has passed or a node has crashed.
     pub(crate) async fn wait_to_retry(
         &mut self,
         supervisor: &mut Supervisor<'_>,

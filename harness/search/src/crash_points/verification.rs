@@ -1,6 +1,6 @@
 //! Checks a server on a *crash state*, the files that a crash has left: start, read, write, restart and read again.
-//! `Steps` selects how much of that runs. The steps only add operations and *notes* (the harness's own events) to the
-//! history, from which the normal checkers derive the verdict. So a saved crash state can be rechecked.
+//! `Steps` selects how much of that runs. `Server::session` is the client. It records its operations and *notes* (the
+//! harness's own events) in the history. The verdict depends only on the history, so it can be rechecked later.
 
 use std::time::{Duration, Instant};
 
@@ -43,7 +43,8 @@ pub(super) enum CheckStopped {
 }
 
 impl Server {
-    /// Carries out `steps` on the stopped server, and may leave it running. Returns what went wrong, or `None`.
+    /// Carries out `steps` on the stopped server, and may leave it running. Returns the *symptom* (the kind and summary
+    /// of a failure), or `None` if the server passed.
     pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
         self.session.record_note(&CrashState { corrupted: steps == Steps::ReadCorrupted });
         let suite = &self.plan.suite;
@@ -63,7 +64,7 @@ impl Server {
         Ok(outcome.filter(|found| steps == Steps::All || !is_undecided(found)))
     }
 
-    /// Records how the check ended, runs the checkers, and returns the *symptom*: the kind and summary of a failure.
+    /// Records how the check ended, and runs the checkers. `prefix` begins the summary, and says which start failed.
     fn conclude(&mut self, early_stop: Option<&CheckStopped>, prefix: &str) -> Result<Outcome> {
         match early_stop {
             None => self.session.record_note(&CrashRecovery { error: None }),
@@ -80,17 +81,17 @@ impl Server {
         let prefixed = |it: Symptom| Symptom { summary: prefix.to_owned() + &it.summary, ..it };
         let has_timed_out = matches!(early_stop, Some(CheckStopped::TimedOut(_)));
         let failure = symptom::server_failure_symptom(&history, &self.findings);
-        if let Some(mut wrong) = symptom::wrong_data_symptom(&self.findings) {
+        if let Some(mut wrong_data) = symptom::wrong_data_symptom(&self.findings) {
             if matches!(early_stop, Some(CheckStopped::MissingData)) {
-                wrong.kind = SymptomKind::Timeout;
+                wrong_data.kind = SymptomKind::Timeout;
             }
-            // Also report a server failure, unless it is a timeout. The first check may use a shortened timeout, and
-            // with wrong data it is not repeated with the full one, so that timeout would be unconfirmed.
+            // Append a server failure to the summary, but not a timeout. The caller may have shortened the timeout, and
+            // it does not retry with the full one once data is wrong. So the server may only have been slow.
             let definite = failure.filter(|it| it.kind == SymptomKind::Violation && !has_timed_out);
             if let Some(failure) = definite {
-                wrong.summary.extend([SEPARATOR, &failure.summary]);
+                wrong_data.summary.extend([SEPARATOR, &failure.summary]);
             }
-            return Ok(Some(prefixed(wrong)));
+            return Ok(Some(prefixed(wrong_data)));
         }
         let Some(mut failure) = failure else {
             return Ok(symptom::undecided_symptom(&self.findings).map(prefixed));

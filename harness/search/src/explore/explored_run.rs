@@ -1,7 +1,7 @@
-//! Adds the result of one run of `schism explore` to the exploration's state: its coverage, and whether it was valid,
-//! showed a bug, or was *undecided* (had an unknown verdict or a harness error). A *symptom* is a kind of violation, by
-//! which runs are grouped into bugs. A *gap* is a reason for an unknown verdict. To save space, only the first run of
-//! each bug, and of each reason for being undecided, keeps its directory.
+//! `schism explore` runs many random plans. This module adds the result of one run to its state: the coverage, and
+//! whether the run was valid, showed a bug, or was *undecided* (an unknown verdict or a harness error). Runs with the
+//! same *symptom* (kind of violation) count as one bug. A *gap* is a reason for an unknown verdict. To save space, we
+//! keep only the directory of the first run of each bug, and of each reason for being undecided.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,6 +25,7 @@ pub(super) const ERROR_PREFIX: &str = "error-";
 
 pub(super) struct ExploredRun {
     pub(super) plan: Plan,
+    /// The random choices that generated the plan: the options that were `offered`, and those that were `taken`.
     pub(super) choices: Choices,
     /// The run's temporary directory, which is deleted unless `keep_run` moves it.
     pub(super) scratch: PathBuf,
@@ -46,7 +47,7 @@ impl ExploredRun {
         let symptoms =
             BugSymptom::all(&fingerprint_target(&self.plan), &outcome.symptoms, &outcome.findings);
         let not_valid = findings.iter().filter(|finding| finding.verdict() != Verdict::Valid);
-        // `is_expected` holds for checkers that random plans often leave undecided. Prefer any other checker.
+        // Random plans often leave some checkers undecided (`is_expected`). Any other checker explains the run better.
         let main_finding = not_valid.min_by_key(|finding| Undecided::is_expected(&finding.checker));
         if !symptoms.is_empty() {
             return self.record_bug(&symptoms, (outcome, summary.run), explorer, state);
@@ -94,8 +95,8 @@ impl ExploredRun {
         self.record_undecided(&name, why, None, explorer, state)
     }
 
-    /// Records the run's random choices and its *marks*: the instrumented code paths that it reached, and the patterns
-    /// (`shapes`) of its log lines and file operations.
+    /// Adds the run's choices to the *corpus*, from which later runs are derived, with its coverage *marks*. A mark is
+    /// an instrumented code path that the run reached, or a pattern (`shapes`) in its log lines and file operations.
     fn add_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut ExplorationState) {
         let Choices { taken, offered, .. } = &self.choices;
         let reached = summary.marks.iter().filter(|(_, mark)| mark.hits > 0);
@@ -120,7 +121,7 @@ impl ExploredRun {
         state: &mut ExplorationState,
     ) -> Result<()> {
         let bug = match BugSymptom::recognise(symptoms, &state.results.bugs) {
-            Err(new) => Bug::named_after(new, symptoms),
+            Err(new_symptom) => Bug::named_after(new_symptom, symptoms),
             Ok(index) => {
                 let existing = &mut state.results.bugs[index];
                 existing.runs += 1;

@@ -1,5 +1,5 @@
-//! Implements the target's key `operations`, which lists the supported operations for each datatype, such as `register:
-//! [read, write]`. A workload that needs any other operation is then rejected.
+//! Implements the key `operations` of a target (a database under test) that is described in YAML. The key lists the
+//! supported operations of each datatype, as in `register: [read, write]`. A workload that needs others is rejected.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,13 +51,14 @@ struct RestrictedDriver {
 }
 
 impl Driver for RestrictedDriver {
-    fn supports(&self, datatype: Datatype, f: &Function) -> bool {
-        let key = DATATYPES.iter().find(|(_, known)| *known == datatype);
+    fn supports(&self, datatype: Datatype, function: &Function) -> bool {
+        let entry = DATATYPES.iter().find(|(_, known)| *known == datatype);
         let mut declared =
-            key.and_then(|(name, _)| self.operations.get(*name)).into_iter().flatten();
+            entry.and_then(|(name, _)| self.operations.get(*name)).into_iter().flatten();
         // Accept both `read-replica` and `read_replica`, which is how the client protocol spells it.
-        let wanted = f.name().replace('_', "-");
-        self.client.supports(datatype, f) && declared.any(|name| name.replace('_', "-") == wanted)
+        let wanted = function.name().replace('_', "-");
+        self.client.supports(datatype, function)
+            && declared.any(|name| name.replace('_', "-") == wanted)
     }
 
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {

@@ -1,9 +1,9 @@
 //! Initializes a started cluster: runs the target's `setup` command, creates what the client needs on the servers, and
 //! checks that they support compare-and-set if a workload uses it.
 //!
-//! If the client is a subprocess and the target has no `ready` check, a node counts as ready once its port is open,
-//! possibly long before it answers. A successful `init`, the first request to such a client, is better evidence. But
-//! `init` may need `setup` first, or may never contact the server. So that wait is limited, and `setup` is retried.
+//! Without a `ready` check, a node whose client is a subprocess counts as ready once its port is open. That may be long
+//! before it answers. So before `setup` we wait until `init`, the first request to that client, succeeds. `init` may
+//! itself need `setup`, so the wait is limited. It may also succeed without the server, so `setup` is retried.
 
 use std::time::Duration;
 
@@ -19,8 +19,8 @@ use super::{YamlTarget, has_client};
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The default timeout for creating what clients need, such as a NATS stream. It is long because NATS puts a replica on
-/// a server only after that server's status broadcast, and repeats a lost one after 10 s (30 s in older releases).
+/// The default timeout for creating what clients need, such as a NATS stream. It is long because NATS uses a server
+/// only after that server has broadcast its status. A lost broadcast is repeated after 10 s (30 s in older releases).
 const PREPARE_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// `setup` exports a variable by printing a line with this prefix, followed by `NAME=VALUE`.
@@ -47,7 +47,8 @@ async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration)
 }
 
 impl YamlTarget {
-    /// If `nodes` form a role (a named group), runs the `setup` of the built-in target in its `like`, and then its own.
+    /// Sets up `nodes` if they form a *role* (a named group). A role may extend a built-in target, as in `like: etcd`.
+    /// The `setup` of that base target runs first, and then the role's own.
     pub(crate) async fn set_up_role(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
         let Some(index) = nodes.first().and_then(|node| self.role_index(&node.name)) else {
             return Ok(());
@@ -64,7 +65,7 @@ impl YamlTarget {
         })
     }
 
-    /// Runs the command `setup`, if there is one, on the first node, with that node's template variables.
+    /// Runs the command `setup`, if there is one, on the first node. Its `{{placeholders}}` get that node's values.
     pub(super) async fn run_setup(
         &self,
         setup: &[String],

@@ -7,8 +7,8 @@
 //! The three threads keep a slow disk or a stalled connection from delaying heartbeats. The firewall rules of a
 //! partition expire after a fixed time, the *lease*, in case the harness is gone. Each heartbeat renews the lease.
 //!
-//! *Invariant*: when the agent exits, the kernel kills its node and deletes its partitions. The agent exits at the end
-//! of its input, or by SIGALRM if no message arrives for one lease, even if its threads are blocked.
+//! *Invariant*: when the agent exits, the kernel kills its node and deletes its firewall rules. The agent exits at the
+//! end of its input. If no message arrives for one lease, SIGALRM kills it, even if its threads are blocked.
 
 mod admission;
 mod supervisor;
@@ -36,7 +36,8 @@ use super::protocol::{
 pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     writeln!(io::stdout(), "{AGENT_READY_LINE}")?;
     let Some((id, hello)) = await_hello()? else { return Ok(()) };
-    // Entering the sandbox forks. The alarm that `receive` has set would stay with the parent process and kill it.
+    // `check_and_reserve` checks that this host can run the node, locks it, and forks to enter a sandbox. The alarm
+    // that `receive` has set would stay with the parent process and kill it.
     alarm::cancel();
     let Admitted { welcome, _lock } =
         match admission::check_and_reserve(&hello, home, ssh_connection) {
@@ -132,7 +133,7 @@ impl Dispatcher {
                 Ok(json!(BTreeMap::from_iter(firewall.dropped()?)))
             }
             (FirewallCall::BlockPort { fault, port, peers }, Some(firewall)) => {
-                Ok(json!(firewall.block_port(fault, port, &peers, true)?))
+                Ok(json!(firewall.block_port(fault, port, &peers, /* is_leased */ true)?))
             }
             (FirewallCall::UnblockPort(fault), Some(firewall)) => {
                 Ok(json!(firewall.unblock_port(fault)?))

@@ -17,11 +17,12 @@ pub(super) struct DiskFaultVerifier {
 }
 
 impl DiskFaultVerifier {
-    /// Marks the fault as ineffective if any node read files outside `{{data}}` after a restart, or if the fault missed
-    /// the data of all its nodes. Nodes that have made no such read stay in `watched_disks`, in case they do so later.
+    /// Marks the fault as ineffective in two cases: a restarted node read back a file from outside `{{data}}`, or none
+    /// of the nodes keeps its data in `{{data}}`. A node may make such a read later, so it stays in `watched_disks`.
     fn verify(&self, cluster: &mut Cluster, evidence: &mut Evidence) -> Result<()> {
         let mut misses = Vec::new();
         for node in &self.nodes {
+            // Both `written_*` are files outside `{{data}}`; `written_instead` implies that the data never changed.
             let DataLocation { is_disk_used, written_elsewhere, written_instead, recovered_from } =
                 cluster.disk(node)?.locate_data()?;
             if let Some(file) = recovered_from {
@@ -58,7 +59,7 @@ impl DiskFaultVerifier {
     }
 }
 
-/// Whether there are several node groups (roles), and some node uses its disk. Others, such as routers, then need not.
+/// Whether the nodes have several roles, and some node uses its disk. A node such as a router may then store nothing.
 fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
     if cluster.groups.len() > 1 {
         for node in cluster.addresses().keys() {

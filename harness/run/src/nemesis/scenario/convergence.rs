@@ -50,13 +50,14 @@ async fn check(nodes: BTreeMap<String, NodeProbe>, compare_replicas: bool) -> Re
     if !compare_replicas {
         return Ok(());
     }
-    // Compare the replicas under test without retrying, and then those of any database behind the tested service.
+    // `quiesce` waits for equal replicas; with a zero timeout it compares them once. Then compare the replicas of any
+    // database that the tested service depends on.
     quiesce(&nodes, Duration::ZERO, POLL_INTERVAL).await?;
     compare_dependencies(&nodes).await
 }
 
-/// Fails if two nodes claim to lead the same shard: a deposed primary may look healthy, and accept writes that it will
-/// lose. Nodes are skipped unless their client is built in, because only those clients report the shard.
+/// Fails if two nodes claim to lead the same shard. A deposed leader may look healthy, and accept writes that it will
+/// lose. Only schism's built-in clients report a node's shard, so nodes with other clients are skipped.
 async fn check_single_leaders(nodes: &BTreeMap<String, NodeProbe>) -> Result<(), String> {
     let mut leaders = BTreeMap::new();
     for (name, probe) in nodes {
@@ -69,8 +70,9 @@ async fn check_single_leaders(nodes: &BTreeMap<String, NodeProbe>) -> Result<(),
             continue;
         }
         let role = probe.role(NODE_TIMEOUT).await.map_err(|error| format!("{name}: {error:#}"))?;
+        let shard = (&probe.node.group().name, role.group);
         if role.leads
-            && let Some(other) = leaders.insert((&probe.node.group().name, role.group), name)
+            && let Some(other) = leaders.insert(shard, name)
         {
             return Err(format!("both {other} and {name} claim to be the leader"));
         }

@@ -1,4 +1,5 @@
 //! Detects the events (`Trigger`s) that the `await` steps of a *scenario*, a scripted sequence of faults, wait for.
+//! `NodeBindings` map selectors such as `leader` to nodes. `RoundContext` holds the cluster and the fault scheduler.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -93,6 +94,7 @@ impl TriggerListener {
                 if is_past_deadline && remaining > 0 {
                     let cause = "the request rate was too low, or the server too slow";
                     let text = format!("a scenario's full wait for {count} operations: {cause}");
+                    // The scenario goes on, and the report lists the shortened wait under "not checked".
                     cx.scheduler.recorder.record_unchecked(&text)?;
                 }
                 is_past_deadline || remaining == 0

@@ -1,9 +1,9 @@
 //! Measures an *unsettled* period, in which a connected majority has no leader or several, for `must-elect-within`.
 //!
-//! The cluster's *journal* holds each node's last known role. It starts and ends the period, but may be stale. Time is
-//! counted only between *sightings*: role queries that the whole majority answered, and that showed it to be unsettled.
-//! Nodes answer at different times, so a change from one pair of leaders to another can look like a single leader. The
-//! period therefore ends only if the journal still shows a single leader after the nodes were asked again.
+//! The cluster's *journal* holds each node's last known role, and decides when the period starts. But it may be stale,
+//! so we also query the nodes. A *sighting* is a query that the whole majority answered, and that showed it unsettled.
+//! Only the time between sightings counts. Nodes answer at different times, so the journal may show one leader while
+//! two are being replaced by two others. So we end the period only if a further query confirms the single leader.
 
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub(super) struct UnsettledPeriod {
     pub(super) last_seen_at: Instant,
     /// The time that counts against the deadline: the intervals between sightings, minus stall time.
     counted_duration: Duration,
-    /// The maximum that `counted_duration` has reached. That count restarts if CPU starvation disturbs an election.
+    /// The maximum of `counted_duration`, which restarts from zero if CPU starvation disturbs an election.
     pub(super) longest_duration: Duration,
     /// How long the nodes have been polled while unsettled, whether or not they answered.
     polling_duration: Duration,
@@ -120,8 +120,8 @@ impl UnsettledPeriod {
         self.state != State::Unsettled
     }
 
-    /// Whether the election may have missed `deadline`: the sightings span more than that, or polling has found no
-    /// single leader for at least twice as long. The extra time lets a slow role query report the winner.
+    /// Whether the election may have missed `deadline`. That is so if the sightings span more than `deadline`. It is
+    /// also so if polling has found no single leader for about twice as long, which lets a slow query find the winner.
     pub(super) fn may_exceed(&self, deadline: Duration) -> bool {
         self.last_seen_at - self.first_seen_at > deadline
             || !self.has_separate_shards()

@@ -1,7 +1,7 @@
 //! Interactive sessions: the cluster stays up and takes faults from `schism ctl`, until a client ends the session.
 //!
-//! `server` reads requests from the control socket. `queries` answers those that change nothing. The others are steps
-//! of a scenario (start a fault, stop it, wait for an event), which `LiveScenario` passes to the `FaultScheduler`.
+//! `server` reads requests from the control socket, and `queries` answers those that change nothing. Other requests are
+//! *steps*: start a fault, stop it, or wait for an event. `LiveScenario` executes them, and records them for replay.
 
 mod queries;
 mod server;
@@ -45,8 +45,7 @@ impl<'s> Controller<'s> {
     ) -> Result<bool> {
         self.scenario.advance(&mut supervisor.cluster, &mut supervisor.scheduler).await?;
         while self.tasks.try_join_next().is_some() {}
-        let interval = self.scenario.poll_interval(interval);
-        let call = timeout(interval, self.calls.recv()).await;
+        let call = timeout(self.scenario.poll_interval(interval), self.calls.recv()).await;
         let Ok(Some(ControlCall { request, responder })) = call else { return Ok(true) };
         match request {
             ControlRequest::Attach => {
@@ -69,7 +68,7 @@ impl<'s> Controller<'s> {
                 supervisor.run.recorder.record_note(&CommandExit { command, code: exit_code })?;
                 if exit_code != 0 {
                     let reason = format!("the command failed with exit code {exit_code}");
-                    // A gap makes the verdict unknown.
+                    // A *gap* is a reason why the run proves nothing. It makes the verdict unknown.
                     supervisor.run.recorder.record_gap(Reason::CommandFailed.because(&reason))?;
                 }
                 supervisor.run.progress.set_hidden(false);

@@ -68,6 +68,7 @@ pub(super) fn run(
     }
     let (fail_fast, keep) = (batch_args.fail_fast, batch_args.keep.unwrap_or_default());
     let retries = batch_args.retries.unwrap_or(0);
+    // A CPU-starved run is not retried if its own servers caused the load, so measure their CPU use.
     executor.measures_load = retries > 0;
     let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
     let completed = Cell::new(0);
@@ -78,8 +79,8 @@ pub(super) fn run(
     });
     result.map_err(Failure::harness)?;
     let Selection { suites, seeds, shard, .. } = &batch.selection;
-    // A batch may be split into shards. Only the first reports the snapshots that no seed uses, to avoid duplicates.
-    let reports_unused = batch_args.execution.seeds.is_some() && shard.has_run(0);
+    // Report the snapshots that no seed uses. If CI jobs split the batch into *shards*, only the first shard does so.
+    let reports_unused = batch_args.execution.seeds.is_some() && shard.has_run(/* index */ 0);
     let Some(snapshots) = snapshots.filter(|_| reports_unused) else { return Ok(()) };
     for suite in suites {
         let cases = snapshots.unused_snapshot_cases(suite, seeds.iter())?;
@@ -103,11 +104,8 @@ fn print_progress(batch: &Batch, event: &BatchEvent<'_>, completed: &Cell<usize>
     let Selection { suites, seeds, shard, .. } = &batch.selection;
     match *event {
         BatchEvent::Started(runs) => {
-            let shard = if *shard == Shard::UNSHARDED {
-                String::new()
-            } else {
-                format!(" in shard {shard}")
-            };
+            let is_sharded = *shard != Shard::UNSHARDED;
+            let shard = if is_sharded { format!(" in shard {shard}") } else { String::new() };
             print_error(&format!("suites   {}\nseeds    {seeds}", itertools::join(suites, ", ")));
             print_error(&format!("runs     {runs}{shard}\nresults  {}", batch.directory.display()));
         }
@@ -118,7 +116,7 @@ fn print_progress(batch: &Batch, event: &BatchEvent<'_>, completed: &Cell<usize>
             let width = planned.len();
             print_error(&format!("[{:>width$}/{planned}] {}", completed.get(), run.line()));
             if !run.status.is_success() {
-                run.failure_text(false)
+                run.failure_text(/* with_details */ false)
                     .lines()
                     .for_each(|line| print_error(&format!("    {line}")));
             }

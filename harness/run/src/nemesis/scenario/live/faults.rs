@@ -1,7 +1,7 @@
 //! Handles the `schism ctl` calls that start and heal faults in a live cluster. Each accepted call is appended as a
 //! step to a *scenario* (a fault script, in `self.round`), so that the session can be replayed. A fault has a *label*
-//! by which the user heals it, and consists of *acts* (single injections). *Bindings* map selectors such as `leader`
-//! to nodes. A handler that returns `CallState::Waiting` is called again later.
+//! by which the user heals it. It consists of *acts* (single injections), each with a *fault number*. *Bindings* map
+//! selectors such as `leader` to nodes. A handler that returns `CallState::Waiting` is called again later.
 
 use std::fmt::Display;
 
@@ -27,7 +27,7 @@ type FaultFilter<'a> = &'a dyn Fn(&StepFault) -> bool;
 
 impl LiveScenario {
     pub(crate) fn describe_active(&self, scheduler: &FaultScheduler) -> ControlAnswer {
-        self.describe("", &|_| true, scheduler)
+        self.describe(/* prefix */ "", &|_| true, scheduler)
     }
 
     pub(super) async fn start_fault(
@@ -43,24 +43,25 @@ impl LiveScenario {
         let steps =
             [&self.round.scenario.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
         validate_across_steps(&steps, &bindings, &cx.cluster.plan.suite)?;
-        // Check the acts before anything is recorded. Their random choices depend on the step's index, so count the
-        // steps that will be recorded before it: a `sleep`, and an `await: leader` if the bindings are new.
+        // Check the acts before recording anything. Their random choices depend on the step's index, so the preview
+        // must count the steps that we record first: a `sleep`, and an `await: leader` if the bindings are new.
         let steps_before = 1 + usize::from(new_bindings.is_some());
         let acts = self.round.preview_acts(&fault, &bindings, steps_before, &cx.cluster.plan.suite);
         for act in acts? {
             self.check_allowed(&act, cx)?;
+            // The scheduler checks only whole `PlannedFault`s, so borrow the other fields from the first one.
             let planned = PlannedFault { act, ..cx.cluster.plan.faults[0].clone() };
             if let Some(reason) = cx.scheduler.reason_to_wait(cx.cluster, &planned).await {
                 return Ok(CallState::Waiting(reason));
             }
-            let bound = cx.scheduler.bind_to_nodes(cx.cluster, &planned).await;
-            bound.map_err(refusal)?;
+            cx.scheduler.bind_to_nodes(cx.cluster, &planned).await.map_err(refusal)?;
         }
         self.record_sleep_step();
         self.rebind(new_bindings);
-        let earlier = self.fault_numbers(&|_| true);
+        let old_numbers = self.fault_numbers(&|_| true);
         self.take_step(ScenarioStep::Start(fault), cx).await?;
-        call.faults = Some(self.fault_numbers(&|fault| !earlier.contains(&fault.planned.fault)));
+        call.faults =
+            Some(self.fault_numbers(&|fault| !old_numbers.contains(&fault.planned.fault)));
         self.await_effect(call, cx)
     }
 
