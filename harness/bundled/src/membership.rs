@@ -1,4 +1,5 @@
-//! Requests and observes membership changes of the bundled store, with `KV.CHANGE`, `KV.MAP` and `KV.MEMBERS`.
+//! Requests and observes membership changes of the bundled store (schism's own Dynamo-style database). `KV.CHANGE`
+//! requests one, `KV.MAP` returns the members and their *weights* (shares of the keys), and `KV.MEMBERS` their health.
 
 use std::time::Duration;
 
@@ -69,8 +70,8 @@ fn view_of(map: &ClusterMap) -> MembershipView {
     let members = map.members.iter().map(|entry| {
         // During a change, report the weight that the member will have afterwards. A leaving member has none.
         let weight = map.change.as_ref().map_or(Some(entry.weight), |change| {
-            let planned = change.to.iter().find(|(node, _)| node.as_str() == entry.node);
-            planned.map(|(_, weight)| *weight)
+            let new_entry = change.to.iter().find(|(node, _)| node.as_str() == entry.node);
+            new_entry.map(|(_, weight)| *weight)
         });
         let member = Member {
             is_leaving: weight.is_none(),
@@ -112,7 +113,7 @@ fn add_health(view: &mut MembershipView, rows: &Reply) -> Option<()> {
 fn classify(error: &RequestError) -> ChangeError {
     let is_definite = match error {
         RequestError::Unsent(_) => true,
-        // An undecided change may still take effect, because members that voted for it keep their votes.
+        // The error `UNDECIDED` means that consensus was not reached in time. The change may still win later.
         RequestError::Refused(reason) => {
             !reason.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
         }

@@ -39,23 +39,24 @@ impl Clock<'_> {
         self.request(ClockRequest::Remove(slot.0))
     }
 
-    /// Skews new Go and static programs, which ignore the library, by patching their vDSO. Returns any error text.
+    /// Go programs and static binaries bypass the preloaded library. This skews those started since the last call, by
+    /// patching their vDSO (the kernel's in-process clock code). Returns `Some(error)` if that fails.
     pub fn patch_vdso(mut self) -> Result<Option<String>> {
         self.request(ClockRequest::Patch)
     }
 
-    /// Returns how many clock calls the skew has changed, or `None` if they are not counted; then use [`Clock::read`].
+    /// Returns how many clock calls got a skewed time. If they are not counted (`None`), use [`Clock::read`].
     pub fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
         self.request(ClockRequest::SkewedReads(slot.0))
     }
 
-    /// Returns how many microseconds the skews other than `slot` may have put the clock ahead during the last `period`.
+    /// Returns an upper bound on how far all skews except `slot` have put the clock ahead within the last `period`.
     pub fn others_ahead_micros(mut self, slot: SkewSlot, period: Duration) -> Result<u64> {
         let ClockState { slots, true_micros } = self.request(ClockRequest::State)?;
-        let period = true_micros.saturating_sub(period.as_micros() as u64)..=true_micros;
+        let interval = true_micros.saturating_sub(period.as_micros() as u64)..=true_micros;
         let others = slots.iter().enumerate().filter(|(index, _)| *index != slot.0);
         let ahead =
-            others.map(|(_, skew)| u64::try_from(*skew.ahead_during(&period).end()).unwrap_or(0));
+            others.map(|(_, skew)| u64::try_from(*skew.ahead_during(&interval).end()).unwrap_or(0));
         Ok(ahead.fold(0, u64::saturating_add))
     }
 

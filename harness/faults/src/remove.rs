@@ -3,7 +3,8 @@
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The `remove` fault. Its *act* (planned injection) lists candidates, and the run picks the first removable one.
+/// The `remove` fault. The members may change during a run, so its *act* (its entry in the plan) lists several
+/// candidate nodes. At injection time, `narrow_to_eligible` keeps the first one that can be removed.
 pub struct Remove;
 
 impl Fault for Remove {
@@ -34,21 +35,21 @@ impl Fault for Remove {
     }
 
     fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
+        membership::draw_change(&spec.nodes, cx, rng, |candidates, _rng| candidates)
     }
 
     fn narrow_to_eligible(
-        act: &Vec<String>,
+        candidates: &Vec<String>,
         members: &MembershipSnapshot,
     ) -> Result<Vec<String>, String> {
-        Ok(vec![members.first_removable(act).ok_or("no member can be removed now")?.clone()])
+        Ok(vec![members.first_removable(candidates).ok_or("no member can be removed now")?.clone()])
     }
 
-    fn describe_act(act: &Vec<String>) -> ActInfo {
-        ActInfo::new(act, act.join(" or "))
+    fn describe_act(candidates: &Vec<String>) -> ActInfo {
+        ActInfo::new(candidates, candidates.join(" or "))
     }
 
-    fn nemesis(act: Vec<String>) -> MembershipChange {
-        MembershipChange::new(Change::Remove { node: act[0].clone(), accept_loss: false })
+    fn nemesis(chosen: Vec<String>) -> MembershipChange {
+        MembershipChange::new(Change::Remove { node: chosen[0].clone(), accept_loss: false })
     }
 }

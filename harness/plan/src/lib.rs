@@ -56,7 +56,7 @@ pub struct Plan {
     pub suite: Suite,
     /// The clients of all workloads, ordered by number.
     pub clients: Vec<PlannedClient>,
-    /// Indices into `suite.faults` of those left out of the schedule, because other faults always occupied their nodes.
+    /// Indices into `suite.faults` of the faults that were never scheduled, because other faults occupied their nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unplaced: Vec<usize>,
     /// The faults, ordered by start time.
@@ -125,8 +125,8 @@ impl Plan {
             || self.faults.iter().any(|fault| fault.act.changes_members())
     }
 
-    /// Whether the first fault waits until some writes are acknowledged, so that data can be lost. It does not wait
-    /// if a script fixes the timing, or if the suite has no warm-up phase and thereby asks for faults during start-up.
+    /// Whether the first fault waits for some acknowledged writes, so that there is data to lose. A script fixes the
+    /// timing, so it does not wait then. Nor does it without a warm-up phase: such a suite wants faults at start-up.
     pub fn faults_await_first_writes(&self) -> bool {
         let has_faults = !self.faults.is_empty() || self.suite.cluster.scale.is_some();
         has_faults && self.script.is_empty() && !self.suite.phases.warm_up.is_zero()
@@ -134,7 +134,7 @@ impl Plan {
 
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(mut suite: Suite, seed: u64) -> Plan {
-        // `settle` makes the files written at start-up durable. Its default varies by command, so the plan stores it.
+        // The setting `settle` syncs the files written at start-up. Commands differ in its default, so store the value.
         if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
         }

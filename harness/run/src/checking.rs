@@ -1,6 +1,6 @@
-//! Runs the checkers that a plan calls for on a history, and returns their findings. The history is that of a run, or
-//! of a crash state: a single server restarted on the disk contents that a simulated crash left. A *note* is an
-//! event in which the harness recorded an observation of its own.
+//! Runs a plan's checkers on a history, and returns their findings. The history comes from a run or a *crash state*:
+//! one server restarted on the disk that a simulated crash left. A *note* is an observation that the harness adds to
+//! the history. The *final reads* read all data back at the end.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ use crate::full_disk::downgrade_full_disk_failures;
 pub use crate::history::notes::read_history;
 
 /// Checks the history of a run or a crash state against its plan. `budget` limits a checker's search for each key.
-/// The plan may be untrusted, so its *checker commands* (the user's own checkers) are not run, and yield Unknown.
+/// *Checker commands* (the user's own programs) are not run, as the plan may be untrusted. Their findings are Unknown.
 pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
     let mut suite = configuration::at_end(plan, history).applied_to(&plan.suite);
     if history.has_note::<CrashState>() {
@@ -37,19 +37,21 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
     // A violation becomes Unknown if the data may still have been in transit, or if the harness's disk was full.
     downgrade_unconfirmed_losses(history, &checkers, &mut findings);
     downgrade_full_disk_failures(history, &mut findings);
-    // Keep a finding on Antithesis SDK assertions only if a node recorded some, which the plan cannot know.
+    // Servers may report assertions through the Antithesis SDK. Keep that checker's finding only if any did.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
     findings.extend(history.has_note::<Assertions>().then_some(assertions));
     findings.extend(checker::CorruptValues::violation(history));
     findings.extend(checker::MalformedNotes::find(history));
+    // An expected violation (`known-failures`) can mask a new one, so look for those too.
     find_hidden_anomalies(&plan.suite.known_failures, &checkers, history, budget, &mut findings);
     if history.has_note::<CrashState>() {
-        // An exit on a crash state is reported as a failed recovery. Drop the contradictory "no node exited".
+        // Another checker reports an exit as a failed recovery. Drop the pass "no node exited", which contradicts it.
         findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
     }
     if plan.suite.workloads.is_empty() {
-        // Without a workload, a pass proves nothing. Crashes and assertions do count if a user's command ran.
+        // Without a workload, a pass proves nothing, so drop passing findings. If a user's command generated load
+        // instead, keep those on crashes and assertions.
         let has_command = history.has_note::<CommandExit>();
         let names = [checker::Crashes.name(), checker::Assertions::default().name()];
         findings.retain(|finding| {
@@ -84,7 +86,7 @@ pub fn run_checker_commands(plan: &Plan, history: &History, file: &Path) -> Vec<
     checker_commands(plan).iter().map(|command| command.run(history, file)).collect()
 }
 
-/// Like [`derive_findings`], but fills in the checker commands' findings: from `saved`, or by running them on `file`.
+/// Like [`derive_findings`], but takes the checker commands' findings from `saved`, or else runs them on `file`.
 pub fn check_with_commands(
     plan: &Plan,
     saved: Option<&[Finding]>,
@@ -147,10 +149,10 @@ mod tests {
 
     #[test]
     fn a_run_with_a_fault_that_left_no_evidence_is_unknown() {
-        let bit = ",\"took effect\":true";
-        assert_eq!(faults([bit, bit]), Verdict::Valid);
-        assert_eq!(faults([bit, ",\"took effect\":false"]), Verdict::Unknown);
-        assert_eq!(faults(["", bit]), Verdict::Unknown);
+        let effect = ",\"took effect\":true";
+        assert_eq!(faults([effect, effect]), Verdict::Valid);
+        assert_eq!(faults([effect, ",\"took effect\":false"]), Verdict::Unknown);
+        assert_eq!(faults(["", effect]), Verdict::Unknown);
     }
 
     #[test]

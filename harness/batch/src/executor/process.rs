@@ -53,7 +53,7 @@ pub struct ProcessOutput {
     pub(crate) error: String,
     /// Whether the exit code was 0, 1 or 2, which mean valid, invalid and unknown.
     pub(crate) has_exited_with_verdict: bool,
-    /// Whether the run's servers were measured, and used too little CPU and disk to have overloaded the machine.
+    /// Whether the run's servers used too little CPU and disk to overload the machine. False if that was not measured.
     pub(crate) had_light_load: bool,
     has_report: bool,
     stop_cause: Option<Cancelled>,
@@ -67,13 +67,13 @@ impl Job {
         // The prefix `./` keeps a relative path that starts with `-` from being parsed as an option.
         let file = Path::new(".").join(directory).join("plan.yaml");
         write_yaml(plan, &file)?;
-        // Despite its name, `--repeat` repeats nothing: it gives the child the command to show in its reports.
+        // `--repeat` names the command with which a user can repeat the run. The child only prints it in its reports.
         let arguments =
             vec!["replay".into(), file.into(), format!("--repeat={repro_command}").into()];
         Ok(Job { program: None, arguments, directory: directory.to_owned() })
     }
 
-    /// Runs the process until it exits. `poll_stop` returns the cause of a requested stop, and whether to use SIGKILL.
+    /// Runs the process until it exits. If it must stop, `poll_stop` returns why, and whether to use SIGKILL.
     pub(super) fn run(
         &self,
         options: &[String],
@@ -123,7 +123,7 @@ impl Job {
             // With `CARGO` set, the other build would print `cargo run` in the commands that reproduce its runs.
             command.env_remove("CARGO");
         }
-        fork_setup::prepare(&mut command, None);
+        fork_setup::prepare(&mut command, /* network */ None); // The child dies with this thread.
         command.spawn().with_context(|| format!("failed to start {}", program.display()))
     }
 
@@ -148,8 +148,9 @@ impl Job {
         stop: Option<Cancelled>,
         took: Duration,
     ) -> ProcessOutput {
-        let mut suites = fs::read_dir(&self.directory).into_iter().flatten().flatten();
-        let latest = suites.find_map(|suite| suite.path().join("latest").canonicalize().ok());
+        // The results are either in `DIR/SUITE/latest`, a link to the newest run, or in `DIR` itself.
+        let mut suite_dirs = fs::read_dir(&self.directory).into_iter().flatten().flatten();
+        let latest = suite_dirs.find_map(|dir| dir.path().join("latest").canonicalize().ok());
         let directory = latest.unwrap_or_else(|| self.directory.clone());
         let results = read_results(&directory);
         let read_benchmark = || read_json::<Bench>(&directory.join(Bench::FILE)).ok();

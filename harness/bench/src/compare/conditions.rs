@@ -1,6 +1,6 @@
-//! Checks that the runs of a baseline and a candidate (the two *sides*) are comparable: they have the same load and
-//! kind of machine, every run is conclusive, and the baseline passed. Each unmet condition is a *gap* ([`Undecided`]),
-//! which makes the comparison's verdict unknown unless the user accepts it with a *waiver*.
+//! Checks that the runs of a baseline and a candidate (the two *sides*) are comparable. They must have the same load
+//! and kind of machine, no run may have an unknown verdict, and the baseline must have passed. An unmet condition is a
+//! *gap* ([`Undecided`]). It makes the comparison's verdict unknown, unless the user *waives* (accepts) it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ const ERROR_RISE_UNKNOWN: f64 = 0.001;
 /// A comparison fails if the error rate of every candidate run exceeds the baseline's highest by more than this.
 const ERROR_RISE_INVALID: f64 = 0.01;
 
-/// The circumstances and the result of one run of a suite or benchmark. A *step* is a benchmark's time at one rate.
+/// The circumstances and the result of one run. A benchmark runs in *steps*, each at one request rate.
 #[derive(Clone, Debug, Default)]
 pub struct RunConditions {
     /// The settings that define the load, as text by name.
@@ -31,7 +31,7 @@ pub struct RunConditions {
     /// Why the run failed, as a clause for a message. `None` if it did not fail.
     pub(crate) failure: Option<String>,
     is_generator_saturated: bool,
-    /// For each step, its name and the fraction of operations that failed or were *shed* (never sent, for overload).
+    /// Each step's name, and the fraction of its operations that failed or were *shed* (left unsent under overload).
     error_rates: Vec<(String, f64)>,
     undecided: Vec<Undecided>,
     waived: Vec<Waived>,
@@ -60,8 +60,8 @@ impl RunConditions {
 
     pub(super) fn from_bench(bench: &Bench) -> RunConditions {
         let machine = bench.machine.as_deref().unwrap_or("a machine that it did not record");
-        let failed = bench.checks.iter().find(|check| !check.is_met);
-        let failed = failed.map_or("", |check| check.summary.trim_end_matches('.'));
+        let failed_check = bench.checks.iter().find(|check| !check.is_met);
+        let failed = failed_check.map_or("", |check| check.summary.trim_end_matches('.'));
         let error_rates = |step: &Step| {
             let errors = step.troubles.failed + step.troubles.shed;
             (step.name(), errors as f64 / step.due.max(1) as f64)
@@ -86,7 +86,7 @@ impl RunConditions {
         let unexpected = summary.unlisted(findings);
         let violated = unexpected.iter().find(|finding| finding.verdict() == Verdict::Invalid);
         let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unexpected);
-        // Gaps matter only if they made the run unknown. For an invalid run, the comparison reports the violation.
+        // Keep the run's own gaps only if its verdict is unknown. If it is invalid, `failure` already says why.
         undecided.retain(|_| summary.conclusion() == Verdict::Unknown);
         undecided.extend(late_workload_gap(summary));
         undecided.extend(suite.is_none().then(|| {
@@ -109,7 +109,7 @@ impl RunConditions {
     }
 }
 
-/// Returns the gaps between baseline (`before`) and candidate (`after`). *Paired* runs took turns on one machine.
+/// Returns the gaps between baseline (`before`) and candidate (`after`). *Paired* runs alternated on one machine.
 pub fn gaps(before: &[RunConditions], after: &[RunConditions], are_paired: bool) -> Vec<Undecided> {
     let failure = before.iter().find_map(|run| run.failure.as_ref());
     let between_sides = [

@@ -47,7 +47,7 @@ const CONNECTIONS_MAX: u32 = 1000;
 const PIPELINE_MAX: u32 = 1000;
 const DURATION_MIN: Duration = Duration::from_millis(1);
 
-/// A valid benchmark. [`Options`] says what the fields mean.
+/// A valid benchmark. A field without a comment holds the setting of the same name, which [`Options`] documents.
 #[derive(Clone)]
 pub struct Benchmark {
     /// The cluster and the faults, without workloads.
@@ -73,7 +73,7 @@ pub struct Benchmark {
     /// The limits that decide the verdict.
     pub thresholds: Vec<Threshold>,
     pub(crate) spike: Option<Spike>,
-    /// Whether the file lists faults that this benchmark leaves out, so that the user can be told.
+    /// Whether the file is a test suite whose faults are not injected, so that the user can be told.
     pub omits_faults: bool,
     /// The settings that the user gave but that have no effect on this benchmark, for a warning.
     pub unused_settings: Vec<String>,
@@ -99,7 +99,7 @@ impl Benchmark {
             document.remove_faults();
         }
         let mut benchmark = document.resolve(options).map_err(|error| {
-            // Blame the file if it fails at the same key without `options`. Otherwise blame the command-line option.
+            // The bad value came from the file or from `options`. It is the file's if the file alone fails at that key.
             let is_in_file = has_key(text, "bench")
                 && document.resolve(&Options::default()).is_err_and(|own| own.path == error.path);
             match &error.path[..] {
@@ -113,8 +113,9 @@ impl Benchmark {
         })?;
         let Benchmark { suite, keyspace, .. } = &mut benchmark;
         options.replication.apply(suite, keyspace, options.is_external)?;
-        let keyspace = suite.cluster.keyspaces.get(keyspace.as_str());
-        if suite.cluster.supports(Capability::Placement) && keyspace.is_some_and(has_siblings) {
+        // The bundled store can keep concurrent versions of a key (*siblings*), which need their own commands.
+        let settings = suite.cluster.keyspaces.get(keyspace.as_str());
+        if suite.cluster.supports(Capability::Placement) && settings.is_some_and(has_siblings) {
             benchmark.protocol = BenchProtocol::Siblings(Arc::default());
         }
         Ok(benchmark)
@@ -125,7 +126,7 @@ impl Benchmark {
         self.spike.is_some() || !self.suite.faults.is_empty()
     }
 
-    /// Returns why the verdict must be unknown, if the lowest fixed rate yields too few samples for a percentile.
+    /// Returns why the verdict will be unknown, if the slowest step has too few operations to measure `percentiles`.
     pub fn sample_shortfall(
         &self,
         percentiles: impl Iterator<Item = Percentile>,

@@ -1,5 +1,5 @@
-//! Debugging support for the bundled store. It fetches a node's copy of a key and its view of its peers, makes nodes
-//! record events and traces, and parses *coverage marks* (counters of how often a code path of interest has run).
+//! Debugging support for the bundled store (schism's own database). It shows each node's copy of a key and which peers
+//! it considers down, and enables event logs. It also parses *coverage marks*: counters of how often a code path ran.
 
 mod key_report;
 

@@ -45,8 +45,8 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Starts an agent on each host of `plan`. `ports` are the server's ports, with the one for clients first. Fails if
-    /// a host has one of them in use, has a high latency, or cannot be partitioned although the plan needs that.
+    /// Starts an agent on each host of `plan`. `ports` are the server's ports, the client port first. Fails if a port
+    /// is in use, if a host's latency is high, or if the plan has partitions and a host cannot apply them.
     pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
         let own_binary = OwnBinary::of_this_process()?;
         let needs_sandbox = plan.suite.cluster.target().info.needs_sandbox;
@@ -70,11 +70,13 @@ impl Hosts {
 
     /// Returns the address of `node`. Like every method that takes a node, it panics if the plan has no such node.
     pub(super) fn address(&self, node: &str) -> Ipv4Addr {
-        self.by_node[node].1.address
+        let (_, welcome) = &self.by_node[node];
+        welcome.address
     }
 
     pub(super) fn agent(&self, node: &str) -> &Agent {
-        &self.by_node[node].0.agent
+        let (connection, _) = &self.by_node[node];
+        &connection.agent
     }
 
     pub(super) fn agents(&self) -> Vec<Agent> {
@@ -87,7 +89,7 @@ impl Hosts {
         (home, program)
     }
 
-    /// Blocks exactly the directed links in `grudge` (Jepsen's term). Each host switches atomically, all concurrently.
+    /// Blocks the directed links in `grudge` (Jepsen's term), and unblocks all others. Each host switches atomically.
     pub(super) fn set_partition(&self, grudge: &Grudge) -> Result<()> {
         ensure!(
             self.has_firewalls,

@@ -75,11 +75,11 @@ impl Endpoint {
 
     async fn get(self, bytes_max: usize) -> Result<Vec<u8>> {
         let (reader, writer) = tokio::io::split(self.connect().await.context("failed to connect")?);
-        // A shell script as server may omit the blank line after its headers. If no body is wanted, we can add one.
+        // A server written in shell may omit the blank line after its headers. Append one, unless a body is to be read.
         let end_of_headers = if bytes_max == 0 { "\r\n\r\n" } else { "" };
         let mut stream = tokio::io::join(reader.chain(end_of_headers.as_bytes()), writer);
-        // hyper rejects a response that arrives before the request is sent, as one from `nc -l` does. So it talks to
-        // an in-memory pipe. `biased` below polls hyper first, so it sends the request before the relay fills the pipe.
+        // hyper rejects a response that arrives before its request is sent, as one from `nc -l` does. So hyper talks to
+        // an in-memory pipe, which `relay` connects to the socket. `biased` polls hyper first, so it sends first.
         let (client_end, mut relay_end) = tokio::io::duplex(PIPE_BYTES);
         let relay = async move { tokio::io::copy_bidirectional(&mut relay_end, &mut stream).await };
         let (mut sender, connection) = http1::Builder::new()

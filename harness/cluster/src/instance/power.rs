@@ -14,19 +14,19 @@ use super::Instance;
 const FSYNC_STALL: Duration = Duration::from_millis(20);
 
 impl Instance {
-    /// Silences and kills the node. If it has already exited, it is not silenced: no restart follows to reconnect it.
+    /// Silences and kills the node. A node that has already exited is not silenced, as no restart would reconnect it.
     pub(super) async fn power_off(&mut self) -> Result<ExitEvidence> {
         let is_running = self.process()?.is_running()?;
-        let silence = self.packet_blocker.as_deref().filter(|_| is_running);
+        let blocker = self.packet_blocker.as_deref().filter(|_| is_running);
         let (Some(disk), Some(process)) = (self.data.mounted(), &mut self.process) else {
-            begin_silence(silence, &self.name)?;
+            begin_silence(blocker, &self.name)?;
             return Ok(self.process()?.kill().await?);
         };
-        // The data is on the fault-injecting disk. `stall` blocks all fsyncs, and `cut` fails them after the kill.
+        // The data is on the fault-injecting disk. Block all fsyncs now; `outage.cut()` makes them fail after the kill.
         let outage = disk.stall();
         // The network still works, so a server that acknowledges a write before its fsync completes is caught.
         tokio::time::sleep(FSYNC_STALL).await;
-        begin_silence(silence, &self.name)?;
+        begin_silence(blocker, &self.name)?;
         process.killer().kill_each().with_context(|| format!("failed to kill {}", self.name))?;
         outage.cut();
         Ok(process.kill().await?)
@@ -34,18 +34,18 @@ impl Instance {
 
     /// Silences a killed node until its next start, and destroys its sockets. Returns `Some(error)` if any remain.
     pub(super) fn discard_connections(&self) -> Result<Option<String>> {
-        let Some(silence) = self.packet_blocker.as_deref() else { return Ok(None) };
-        begin_silence(Some(silence), &self.name)?;
-        Ok(silence.discard_connections().err().map(|error| error.to_string()))
+        let Some(blocker) = self.packet_blocker.as_deref() else { return Ok(None) };
+        begin_silence(Some(blocker), &self.name)?;
+        Ok(blocker.discard_connections().err().map(|error| error.to_string()))
     }
 
-    /// Sets whether the node pauses, instead of killing itself, at its *crash point* (the file operation at which it is
-    /// to crash). The harness can then silence it first. Returns false if it will not pause or cannot be silenced.
+    /// A node with a *crash point* kills itself at a chosen file operation. `should_pause` makes it pause there
+    /// instead, so that the harness can silence it before the kill. Returns whether it will pause.
     pub(super) fn set_pause_at_crash_point(&self, should_pause: bool) -> Result<bool> {
-        let (Some(dir), Some(_)) = (&self.fault_dir, &self.packet_blocker) else {
+        let (Some(control_dir), Some(_)) = (&self.fault_dir, &self.packet_blocker) else {
             return Ok(false);
         };
-        DiskFaultSettings::set_stop_at_point(dir, should_pause)
+        DiskFaultSettings::set_stop_at_point(control_dir, should_pause)
             .with_context(|| format!("failed to configure the crash point of {}", self.name))?;
         Ok(should_pause)
     }
@@ -56,7 +56,7 @@ impl Instance {
     }
 }
 
-fn begin_silence(silence: Option<&Silence>, node: &str) -> Result<()> {
-    let result = silence.map_or(Ok(()), Silence::begin);
+fn begin_silence(blocker: Option<&Silence>, node: &str) -> Result<()> {
+    let result = blocker.map_or(Ok(()), Silence::begin);
     result.with_context(|| format!("failed to silence {node} for a power loss"))
 }

@@ -1,5 +1,6 @@
-//! Combines the active network faults into one state for each link. A `Grudge` is a set of directed links, an
-//! *impairment* is delay, loss or the like, and `ImpairAct` applies one to links. A *hold* queues packets until healed.
+//! Combines the active network faults into one state for each link. A *partition* drops packets, a *hold* queues them
+//! until the fault ends, and an *impairment* adds delay, loss or the like. A `Grudge` (Jepsen's term) is a set of
+//! directed links. An `ImpairAct` is an impairment together with the links that it applies to.
 //!
 //! A link is blocked while any fault partitions it. A link that two faults impair has the sum of their delays, and
 //! loses each packet that either of them drops.
@@ -27,7 +28,7 @@ impl NetworkFaults {
         self.partitions.values().fold(Grudge::none(), Grudge::union)
     }
 
-    /// Returns whether no fault, other than `except`, partitions or holds the links between two nodes.
+    /// Whether packets pass both ways between `a` and `b`. The fault with the number `except` is ignored.
     pub(crate) fn connects(&self, a: &str, b: &str, except: Option<u64>) -> bool {
         let blocking = self.partitions.iter().chain(&self.holds);
         let mut others = blocking.filter(|(number, _)| Some(**number) != except);

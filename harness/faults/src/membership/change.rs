@@ -1,4 +1,5 @@
-//! Requests one membership change (such as a node joining or leaving), and polls the members until it is complete.
+//! Requests one membership change (such as a node joining or leaving), and polls the members until it is complete. A
+//! *view* is the member list as one node sees it. Most databases number their views with an increasing *epoch*.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,11 +20,11 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) struct ChangeMonitor {
     pub(super) nodes: NodeProbes,
     pub(super) change: Change,
-    /// Set at the fault's planned end. The monitor then gives up, unless the change has begun or may still begin.
+    /// Set when the fault is due to end. The monitor then gives up if it is certain that the change never began.
     pub(super) is_ending: Arc<AtomicBool>,
     /// Set once the members' latest view of the membership includes the change.
     pub(super) has_begun: Arc<AtomicBool>,
-    /// Publishes why the change is not complete yet, for the fault's evidence.
+    /// Publishes why the change is not complete yet, so that the fault can report it.
     pub(super) wait_reason: watch::Sender<String>,
 }
 
@@ -31,8 +32,8 @@ impl ChangeMonitor {
     /// Repeats the request until the change begins, and waits until it is complete. Returns each member's final view of
     /// the membership, or the reason for giving up.
     pub(super) async fn run(self) -> Result<MembershipViews, String> {
-        // A request that timed out may still win consensus later, so do not give up after one: the harness
-        // would report the exit of the leaving member as a crash. A join is never given up.
+        // Giving up is safe only if the change cannot happen any more. Otherwise a leaving member could exit later,
+        // which would be reported as a crash. A request that timed out may still succeed, and a join needs no request.
         let mut may_have_begun = matches!(self.change, Change::Join { .. });
         // Ask the members in turn, because a paused or partitioned member cannot reach consensus.
         for (name, node) in self.nodes.iter().cycle() {
@@ -47,7 +48,7 @@ impl ChangeMonitor {
                         Err(wait_reason) => wait_reason,
                     }
                 }
-                // Skip a node that is no member. If views have no epoch (version), also skip the changing node.
+                // Ask only members. Without epochs, also skip the joining or leaving node, whose view is not trusted.
                 Ok(MembershipViews { latest, .. })
                     if !latest.has_member(name)
                         || latest.lacks_epoch && name == self.change.node() =>

@@ -1,6 +1,6 @@
-//! Looks up and validates *roles*: named groups of nodes that run the same server, such as routers or one shard. Faults
-//! affect only the groups *under test*. The other groups hold *support* nodes: helper services and one-off *jobs*. A
-//! *spare* node starts outside the cluster and may join later. A parameter `path` is the YAML path that errors name.
+//! Looks up and validates groups of nodes that run the same server, such as the routers or one shard. Groups *under
+//! test* receive faults, and a *role* is such a group with a name. Other groups hold *support* nodes, which run helper
+//! services or one-off jobs. A *spare* node starts outside the cluster and may join later.
 
 use itertools::Itertools as _;
 
@@ -58,24 +58,24 @@ impl Suite {
 
 /// Checks the name, image and nodes of each group, and that every node belongs to exactly one group.
 pub fn validate(suite: &Suite) -> ValidationResult {
-    let roles = suite.all_groups();
+    let groups = suite.all_groups();
     let mut unassigned = suite.node_names();
-    roles.iter().try_for_each(|role| validate_image(role, suite))?;
+    groups.iter().try_for_each(|group| validate_image(group, suite))?;
     let path = yaml_path!["cluster", "target", "roles"];
-    for (index, role @ NodeGroup { name, nodes, .. }) in roles.iter().enumerate() {
+    for (index, group @ NodeGroup { name, nodes, .. }) in groups.iter().enumerate() {
         let path_of = |key: &str| [&path[..], yaml_path![index, key]].concat();
-        if name.is_empty() && role.receives_faults() && suite.tested_groups().len() > 1
+        if name.is_empty() && group.receives_faults() && suite.tested_groups().len() > 1
             || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
         {
             bail_at!(&path_of("name"), "must consist of letters, digits, `-` and `_`");
         }
-        if !name.is_empty() && roles[..index].iter().any(|other| other.name == *name) {
+        if !name.is_empty() && groups[..index].iter().any(|other| other.name == *name) {
             bail_at!(&path_of("name"), "two roles are named `{name}`");
         }
         if nodes.is_empty() {
             bail_at!(&path_of("nodes"), "names no node");
         }
-        if !role.receives_faults() {
+        if !group.receives_faults() {
             validate_support_nodes(suite, nodes, &path_of("nodes"))?;
             continue;
         }
@@ -91,7 +91,7 @@ pub fn validate(suite: &Suite) -> ValidationResult {
     if let Some(node) = unassigned.first() {
         bail_at!(path, "{node} has no role");
     }
-    if !roles.iter().any(|role| role.serves_clients) {
+    if !groups.iter().any(|group| group.serves_clients) {
         bail_at!(path, "no role serves clients");
     }
     Ok(())
@@ -123,7 +123,7 @@ fn validate_support_nodes(
     Ok(())
 }
 
-/// Checks that a workload's `placement`, its choice of nodes to connect to, has only nodes that serve clients.
+/// Checks that every node in `placement` (the nodes that a workload connects to) serves clients.
 pub(super) fn validate_placement(
     suite: &Suite,
     placement: &Placement,

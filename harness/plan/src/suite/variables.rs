@@ -3,8 +3,8 @@
 //! A reference is `{{name}}`, or `{{name|quote}}` for a shell argument. References are replaced within parsed YAML
 //! values, so a value cannot change the document's structure, and references in comments are ignored.
 //!
-//! A Jinja template that uses only suite variables is rendered here. One that also needs per-node values, such as
-//! `{{ip}}`, is rendered when the node starts, so it gets a `{% set %}` prefix for each suite variable that it uses.
+//! A value may also be a Jinja template. If it uses only suite variables, it is rendered here. If it also uses per-node
+//! values such as `{{ip}}`, it is rendered when the node starts, so we prepend a `{% set %}` for each suite variable.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,6 +66,7 @@ pub(super) fn expand(
     let environment = environment();
     let mut failure = None;
     let expanded = yaml::replace_values(text, &mut |section, scalar| {
+        // `section` is the top-level key above `scalar`. A reference in these three does not count as a use.
         let affects_run = !["suite", "about", "variables"].contains(&section);
         let mut added_bytes = 0;
         let definitions = definition.captures_iter(scalar).filter_map(|found| found.get(1));
@@ -111,12 +112,12 @@ pub(super) fn expand(
     Err(SuiteError::semantic(file, text, error))
 }
 
-/// A YAML value whose template uses suite variables. `needs_node` is set if it also uses other names, such as `ip`.
+/// A Jinja template that uses suite variables. `needs_node_values` is set if it also uses other names, such as `ip`.
 struct Template<'a> {
     compiled: minijinja::Template<'a, 'a>,
     /// The variables used. Numbers and Booleans are typed, so that `r + w > n` and `{% if hints %}` work as expected.
     variables: BTreeMap<&'a str, serde_json::Value>,
-    needs_node: bool,
+    needs_node_values: bool,
 }
 
 impl<'a> Template<'a> {
@@ -126,12 +127,12 @@ impl<'a> Template<'a> {
         values: &'a VariableValues,
     ) -> Option<Self> {
         let compiled = engine.template_from_str(text).ok()?;
-        let names = compiled.undeclared_variables(false);
+        let names = compiled.undeclared_variables(/* nested */ false);
         let used = names.iter().filter_map(|name| values.get_key_value(name));
         let variables: BTreeMap<_, _> =
             used.map(|(name, text)| (&**name, parse_scalar(text))).collect();
-        let needs_node = names.len() > variables.len();
-        (!variables.is_empty()).then_some(Template { compiled, variables, needs_node })
+        let needs_node_values = names.len() > variables.len();
+        (!variables.is_empty()).then_some(Template { compiled, variables, needs_node_values })
     }
 
     /// Renders the template. If it needs per-node values, only prefixes it with a `set` for each suite variable.
@@ -151,7 +152,7 @@ impl<'a> Template<'a> {
             result => result.ok(),
         };
         let is_final = |text: &String| {
-            !self.needs_node && !FORBIDDEN_SEQUENCES.iter().any(|m| text.contains(m))
+            !self.needs_node_values && !FORBIDDEN_SEQUENCES.iter().any(|m| text.contains(m))
         };
         Ok(rendered.filter(is_final).unwrap_or_else(|| {
             let set = |(name, value)| format!("{{% set {name} = {value} %}}");

@@ -10,10 +10,10 @@ use super::keyspaces::Keyspaces;
 use super::{NodeContext, Target};
 use crate::suite::Suite;
 
-/// A target whose nodes can report the state of their replicas.
+/// A target (database under test) whose nodes can report the state of their replicas.
 #[async_trait]
 pub trait Replicas: Target {
-    /// Returns digests of the node's data. The harness waits for all replicas to agree before its last reads.
+    /// Returns digests of the node's data. The harness waits until they agree before it reads back all data.
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState>;
 
     /// Returns the node's health. The harness polls it after a restart, so it should be cheap.
@@ -36,7 +36,7 @@ pub trait Replicas: Target {
         None
     }
 
-    /// Returns the interface that tells which nodes store a key, if the suite's `keyspaces` and `weights` decide that.
+    /// Returns the interface that tells which nodes store a key. `None` unless the suite configures that placement.
     fn keyspaces(&self) -> Option<&dyn Keyspaces> {
         None
     }
@@ -56,7 +56,7 @@ pub struct Status {
     pub catching_up: u64,
     /// The number of other nodes to which it is connected, if it reports that.
     pub peers: Option<usize>,
-    /// Why the node has not recovered from a fault. It is printed after the node's name: `has 3 hints to hand over`.
+    /// Why the node has not recovered from a fault, as text to follow its name: `has 3 hints to hand over`.
     pub degraded: Option<String>,
     /// The number of tombstones that it has removed since its start, if it reports that.
     pub tombstones_reaped: Option<u64>,

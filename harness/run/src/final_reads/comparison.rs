@@ -1,5 +1,5 @@
-//! Checks that the replicas have converged: sends a workload's final read-only transactions to every node, and compares
-//! the replies. These reads are not recorded, because checkers would report a lagging replica's reply as stale.
+//! Checks that the replicas have converged: sends the same read-only transactions to every node at the end of a run,
+//! and compares the replies. They stay out of the history, where checkers would report a lagging reply as stale.
 
 use anyhow::Result;
 use checker::notes::Comparison;
@@ -14,7 +14,8 @@ use crate::clients::slot::NodeEndpoint;
 /// One node's reply to each read (`None` if it failed). The list ends early if the connection was lost.
 pub(super) type Replies = Vec<Option<Value>>;
 
-/// Sends every read of `batch` to each of its nodes. Fails if a client itself is broken, but not if a node is down.
+/// Sends every read of `batch` to each of its nodes, and returns the replies by node name. A node that is down just
+/// gives no replies. Only a `BrokenClient`, a failure of the client program itself, is an error.
 pub(super) async fn collect_replies(batch: &FinalReads) -> Result<Vec<(String, Replies)>> {
     let FinalReads { connector, nodes, invocations: reads, timeout, .. } = batch;
     let ask_node = async |(name, address): &NodeEndpoint| -> Result<_> {
@@ -36,7 +37,7 @@ pub(super) async fn collect_replies(batch: &FinalReads) -> Result<Vec<(String, R
     try_join_all(nodes.iter().map(ask_node).collect()).await
 }
 
-/// Compares the nodes' replies. An update whose outcome is unknown in `history` may explain a difference.
+/// Compares the replies. `history` shows which updates are indeterminate, and so may be on only some replicas.
 pub(super) fn compare(
     workload: &dyn Workload,
     history: &History,
@@ -49,7 +50,7 @@ pub(super) fn compare(
     };
     let mut comparison =
         compare_replies(workload, history, reads.iter().enumerate().map(replies_to));
-    let silent = by_node.iter().filter(|(_, replies)| replies.iter().all(Option::is_none));
-    comparison.silent = silent.map(|(name, _)| name.clone()).collect();
+    let without_reply = by_node.iter().filter(|(_, replies)| replies.iter().all(Option::is_none));
+    comparison.silent = without_reply.map(|(name, _)| name.clone()).collect();
     comparison
 }

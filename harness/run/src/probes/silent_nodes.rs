@@ -1,5 +1,5 @@
-//! Sends *probes* (extra requests at the end of a run) to find *silent* nodes, which no longer reply. A rejection,
-//! as from a follower, is a reply. [`ResponseBaseline`] tells the two apart by how the nodes behaved before the faults.
+//! Sends *probes* (extra requests at the end of a run) to find *silent* nodes, which no longer reply. An error is a
+//! reply. A dropped connection counts as silence only if that is new for the node, which [`ResponseBaseline`] knows.
 
 use anyhow::Result;
 use checker::CorruptValues;
@@ -14,8 +14,8 @@ use crate::evidence::silence::{ResponseBaseline, Silence};
 const ATTEMPTS_MIN: usize = 2;
 
 impl Prober<'_, '_> {
-    /// Sends one request of each kind (read, update) to each node whose latest operation of that kind failed or
-    /// is missing, and records silent nodes. Skips requests that a stricter probe will send (`is_probed_later`).
+    /// Probes each node with each kind of request (read, update), and records silent nodes. Skips a kind whose latest
+    /// operation on that node succeeded. Also skips it if `is_probed_later` says that a later check will send it.
     pub(super) async fn probe_silent_nodes(
         &mut self,
         requests: &[ProbeRequest<'_>],
@@ -30,9 +30,9 @@ impl Prober<'_, '_> {
         let keyspace = self.workload.describe().keyspace;
         let baseline = ResponseBaseline::from_history(self.history, keyspace, self.timeout)
             .with_placement(&self.client_nodes);
-        let requests =
-            requests.iter().filter(|request| !matches!(request, ProbeRequest::Function(_)));
-        let requests = requests.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
+        // One request of each kind is enough, so skip those for one specific function, such as `cas`.
+        let general = requests.iter().filter(|it| !matches!(it, ProbeRequest::Function(_)));
+        let requests = general.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
             let kind_stats = self.stats.by_kind.get(request.kind());
             if kind_stats.is_some_and(|stats| stats.on_node(name).is_serving)
@@ -68,8 +68,8 @@ impl Prober<'_, '_> {
                 return Ok(None);
             }
             let cause = format!("{node}: {error}");
-            let unserved = Unserved { node, operation: request.kind().to_string(), key, error };
-            let silence = baseline.detect_silence(unserved, self.client.last_failure);
+            let failed = Unserved { node, operation: request.kind().to_string(), key, error };
+            let silence = baseline.detect_silence(failed, self.client.last_failure);
             attempts += 1;
             if silence.is_none()
                 || !retries.wait_to_retry(self.supervisor, &cause).await?

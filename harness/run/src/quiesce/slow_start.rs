@@ -1,8 +1,8 @@
 //! Waits for servers that look ready after a fault but still reject requests, for example while they replay a log.
 //! Otherwise the *final reads*, which read all data at the end of a run, would get no answer from them.
-//! The poll is a read that stays out of the history, preferably of the node's own copy, as an ordinary read may trigger
-//! read repair. Queues and Antithesis test templates (the user's test programs) have no read without side effects, so
-//! they are polled with recorded operations that overwrite nothing.
+//! We poll with reads that stay out of the history. We prefer reads of a node's own copy, which trigger no read repair.
+//! Queues and *drivers* (the user's load programs, in Antithesis's format) have no read without side effects. For them
+//! we poll with operations that overwrite nothing, and record these in the history.
 
 use anyhow::Result;
 use checker::{Function, History};
@@ -31,7 +31,7 @@ pub(crate) async fn await_responsive_nodes(
     supervisor.replace_corrupted_disks().await?;
     let history = run.recorder.read_history()?;
     let mut poller = ReadinessPoller { run, supervisor, timer, generators };
-    // A *driver* is a program of a test template that generates load. A scripted run lists all its operations.
+    // A scripted run may send only the operations that its script lists, so it is always polled with reads.
     let (driver, is_scripted) = (OperationKind::Driver, !run.plan.script.is_empty());
     for (index, workload) in run.clients.workloads.iter().enumerate() {
         let workload_history = WorkloadHistory::new(&**workload, &history);
@@ -40,7 +40,7 @@ pub(crate) async fn await_responsive_nodes(
         if runs_drivers && !workload_history.succeeded_after_faults(&driver) {
             poller.await_success(index, &driver).await?;
         } else if !is_scripted && has_final_drain && workload_history.serving_nodes().is_empty() {
-            // Poll with enqueues: a timed-out dequeue may take a message, and then no loss could be proved any more.
+            // Poll a queue with enqueues. A timed-out dequeue may take a message, which would hide a real loss.
             poller.await_success(index, &OperationKind::Update).await?;
         } else {
             poller.await_reads(&**workload, &workload_history, &history).await?;
@@ -64,12 +64,12 @@ impl ReadinessPoller<'_, '_> {
         let connector = self.run.clients.connector(&*self.run.clients.workloads[index]);
         let mut client = ProbeClient::new(self.run, self.timer, connector);
         client.is_recording = true;
-        let (own_nodes, other_nodes) =
+        let (used_nodes, unused_nodes) =
             self.supervisor.members_by_placement(&self.run.plan.suite.workloads[index]);
         let has_leader = self.run.plan.suite.cluster.supports(Capability::Leader);
         let mut retries = self.timer.retries(self.supervisor);
         // The leader may have moved to a node that the workload's clients do not use.
-        let nodes = own_nodes.iter().chain(other_nodes.iter().filter(|_| has_leader));
+        let nodes = used_nodes.iter().chain(unused_nodes.iter().filter(|_| has_leader));
         for node @ (name, _) in nodes.cycle() {
             let Some(invocation) = sampler.next_of_kind(kind) else { break };
             let completion =

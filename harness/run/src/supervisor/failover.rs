@@ -1,12 +1,12 @@
 //! Acts as the failover manager for primary-replica servers that do not elect a primary themselves.
 //!
 //! If a fault cuts the primary off from a majority of the nodes for a second, the most up-to-date node of that majority
-//! is promoted. Every other node is restarted as a replica once it can reach the new primary. Until then, the old one
-//! keeps answering its clients. A slow primary is never replaced, because a fault-free run could then lose writes.
+//! is promoted. Every other node is restarted as a replica once it can reach the new primary. Until then, the old
+//! primary still answers clients. A merely slow primary is not replaced, as a fault-free run could then lose writes.
 //!
 //! Before the successor is chosen, the old primary is *fenced*: partitioned from the other nodes until it is a replica.
-//! Otherwise a replica could acknowledge a write that the new primary never sees. With synchronous replication nothing
-//! is then lost: some node of the majority has every acknowledged write, and no more are acknowledged.
+//! Otherwise a replica could acknowledge a write that the new primary never sees. Synchronous replication then loses
+//! nothing, because the old primary can complete no more writes, and some node of the majority has all earlier ones.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -101,23 +101,23 @@ impl Failover {
         if self.promotion.is_some() {
             return Ok(());
         }
-        let mut probes = cluster.probes();
-        probes.retain(|name, _| self.nodes.contains(name));
-        let role_query = self.role_query.get_or_insert_with(|| spawn(query_roles(probes)));
+        let mut handles = cluster.probes();
+        handles.retain(|name, _| self.nodes.contains(name));
+        let role_query = self.role_query.get_or_insert_with(|| spawn(query_roles(handles)));
         if !role_query.is_finished() {
             return Ok(());
         }
         let roles = role_query.await?;
         self.role_query = None;
         self.syncing.retain(|node| !roles.contains_key(node));
-        let is_faulted = self.is_primary_faulted(cluster, scheduler);
+        let is_primary_faulted = self.is_primary_faulted(cluster, scheduler);
         let links = &*cluster.links();
         let connects = |from: &str, to: &str| links.connects(from, to);
         if has_majority(&self.primary, &self.nodes, &roles, connects) {
             self.missing_since = None;
             return self.start_followers(cluster, scheduler).await;
         }
-        if self.missing_since.is_none() && !is_faulted {
+        if self.missing_since.is_none() && !is_primary_faulted {
             return Ok(());
         }
         if self.missing_since.get_or_insert_with(Instant::now).elapsed() < PRIMARY_TIMEOUT {
@@ -129,8 +129,8 @@ impl Failover {
                 return cluster.links().fence(&self.fenced, &self.nodes);
             }
             cluster.appoint_primary(&next)?;
-            let (probe, timeout) = (cluster.node(&next)?.probe.clone(), cluster.timeouts.command());
-            self.promotion = Some((next, spawn(async move { probe.promote(timeout).await })));
+            let (node, timeout) = (cluster.node(&next)?.probe.clone(), cluster.timeouts.command());
+            self.promotion = Some((next, spawn(async move { node.promote(timeout).await })));
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Holds the history up to a simulated crash of one server, and the clients that continue it after the restart.
 //!
-//! New updates must not repeat earlier values, so the generators are fast-forwarded by replaying the history.
-//! A *note* is an event that the harness records about itself. *Final reads* read the data back for the checkers.
+//! Generators replay the history after the restart, so that their new updates do not repeat earlier values.
+//! A *note* is an observation that the harness adds to the history. *Final reads* read the data back for the checkers.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -21,7 +21,7 @@ use workloads::{
 
 /// Process IDs from this one on belong to operations that no generator made, such as setup and final reads.
 const FIRST_EXTRA_PROCESS: u32 = 1 << 30;
-/// Marks a completion that checkers must treat as indeterminate. Generators still see its real result.
+/// The error text that makes checkers treat a completed operation as indeterminate. Generators still see its result.
 const UNCHECKED_MARKER: &str =
     "not checked, because a restart may read what a kill has left unsynced";
 
@@ -37,9 +37,9 @@ pub(super) struct ClientSession {
     pub(super) workloads: Vec<WorkloadClient>,
     pub(super) clients: Clients,
     pub(super) events: Vec<Event>,
-    /// How many client events this session has added. The disk recorder stamps file operations with this count.
+    /// How many client events this session has added. Each recorded file operation stores the current count.
     pub(super) added_events: Arc<AtomicU64>,
-    /// The index in `events` at which the final reads begin. `None` before they begin, and again once updates follow.
+    /// The index in `events` at which the final reads begin. `None` outside that phase.
     final_reads_start: Option<usize>,
     /// The notes of the final reads, each with the number of client events before it.
     final_notes: Vec<(usize, Event)>,
@@ -101,7 +101,7 @@ impl ClientSession {
     pub(super) fn enter_final_reads(&mut self) {
         self.leave_final_reads();
         self.final_reads_start = Some(self.events.len());
-        self.add_final_note(Phase { name: Phase::FINAL_READS.to_owned() }.to_event(0));
+        self.add_final_note(Phase { name: Phase::FINAL_READS.to_owned() }.to_event(/* time */ 0));
     }
 
     pub(super) fn leave_final_reads(&mut self) {
@@ -120,7 +120,7 @@ impl ClientSession {
     }
 
     pub(super) fn record_note(&mut self, note: &impl RunNote) {
-        self.add_note(note.to_event(0));
+        self.add_note(note.to_event(/* time */ 0));
     }
 
     /// Adds a note after the client events so far. It does not count in `added_events`.
@@ -128,7 +128,7 @@ impl ClientSession {
         self.notes.push((self.events.len(), event));
     }
 
-    /// Returns the worker (logical client) that generated `event`. `send` encodes the worker in the process ID.
+    /// Returns the worker (logical client) that generated `event`: its process ID modulo the number of workers.
     fn worker_of(&self, event: &Event) -> Option<usize> {
         match event.process {
             Process::Client(process @ ..FIRST_EXTRA_PROCESS) => {
@@ -214,7 +214,7 @@ impl ClientSession {
 
     /// Returns the events and notes as the history of a normal run, which checkers accept.
     pub(super) fn history(&self) -> Result<History> {
-        let mut events = vec![Phase { name: Phase::FAULTS.to_owned() }.to_event(0)];
+        let mut events = vec![Phase { name: Phase::FAULTS.to_owned() }.to_event(/* time */ 0)];
         for index in 0..=self.events.len() {
             let next = self.events.get(index);
             let time = events.last().map_or(0, |it| it.time);

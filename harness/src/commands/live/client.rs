@@ -50,7 +50,7 @@ impl ControlClient {
         self.receive(&self.send(request)?)
     }
 
-    /// Sends `request`, and returns the connection for the reply. A starting cluster replies once ready.
+    /// Sends `request`, and returns the connection for the reply. A cluster that is starting replies when it is ready.
     pub(super) fn send(&self, request: &ControlRequest) -> Result<UnixStream, Failure> {
         let request = serde_json::to_string(request).map_err(Failure::harness)?;
         let sent = self.sockets.connect(&self.name).and_then(|mut stream| {
@@ -71,7 +71,7 @@ impl ControlClient {
         })
     }
 
-    /// Receives the reply to [`ControlRequest::Attach`], which tells a process the nodes' addresses and network.
+    /// Receives the reply to [`ControlRequest::Attach`]: the nodes' addresses, and the network that they are on.
     pub(super) fn receive_attachment(
         &self,
         stream: &UnixStream,

@@ -84,7 +84,7 @@ fn describe_fault(entry: &CatalogueEntry) -> String {
             format!("{} ({}): {}", parameter.name, parameter.value_type, parameter.description);
         text += &paragraph("", &line);
     }
-    // A fault that an extension registers may have no example, and then shows no evidence either.
+    // Faults from extensions may lack an example. Their description ends here, without the line on evidence.
     if entry.example.is_empty() {
         return text;
     }
@@ -92,8 +92,8 @@ fn describe_fault(entry: &CatalogueEntry) -> String {
     text + &format!("{:FAULT_NAME_WIDTH$}- {}\n", "", entry.example)
 }
 
-fn paragraph(head: &str, text: &str) -> String {
-    style().wrap(&format!("{head:<FAULT_NAME_WIDTH$}"), text)
+fn paragraph(label: &str, text: &str) -> String {
+    style().wrap(&format!("{label:<FAULT_NAME_WIDTH$}"), text)
 }
 
 fn markdown() -> String {
@@ -110,7 +110,7 @@ fn markdown() -> String {
     catalogue().fold(preface, |page, entry| page + &markdown_section(entry))
 }
 
-/// Whether `parameter` is `nodes` or `at-once` with its usual text, that of `kill`. The page on suites documents those.
+/// Whether `parameter` is documented on the page on suites: `nodes` or `at-once`, with the same text as for `kill`.
 fn is_common(parameter: &FaultParameter) -> bool {
     let mut common =
         catalogue().filter(|entry| entry.kind == "kill").flat_map(|entry| entry.parameters);
@@ -126,7 +126,7 @@ fn markdown_section(entry: &CatalogueEntry) -> String {
     let earlier = first.map(|first| first.kind).filter(|first| *first != kind);
     let evidence =
         earlier.map_or((*evidence).to_owned(), |first| format!("as for [{first}](#{first})"));
-    let what =
+    let text =
         requirements(entry).map_or((*effect).to_owned(), |needs| format!("{effect} {needs}"));
     let row = |key: &FaultParameter| {
         format!("| `{}` | {} | {} |\n", key.name, key.value_type, key.description)
@@ -136,7 +136,7 @@ fn markdown_section(entry: &CatalogueEntry) -> String {
         "" => String::new(),
         rows => format!("| key | type | meaning |\n|---|---|---|\n{rows}\n"),
     };
-    format!("\n## {kind}\n\n{what}\n\n{table}Evidence: {evidence}.\n\n```yaml\n- {example}\n```\n")
+    format!("\n## {kind}\n\n{text}\n\n{table}Evidence: {evidence}.\n\n```yaml\n- {example}\n```\n")
 }
 
 #[cfg(test)]

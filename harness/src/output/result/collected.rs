@@ -1,4 +1,4 @@
-//! Collects the findings (checker results) of a command, which `--snapshot` then compares with a golden file.
+//! Collects the findings (checker results) of a command. `--snapshot` compares them with a *snapshot*, a golden file.
 
 use checker::Finding;
 use clap::ValueEnum;
@@ -16,7 +16,7 @@ pub(crate) struct CollectedFindings {
     pub(crate) findings: Vec<Finding>,
     /// How the findings match the suite's `known-failures` (its expected violations).
     known: Option<KnownOutcome>,
-    /// Whether some run or search was cut short, so that findings may be missing.
+    /// Whether a run or a search for bugs stopped early, so that findings may be missing.
     pub(crate) is_incomplete: bool,
 }
 
@@ -30,7 +30,7 @@ impl CollectedFindings {
         }
     }
 
-    /// Lists what the checkers could not check. Findings that match `known-failures` are reported elsewhere.
+    /// Lists where a new bug could leave the snapshot unchanged, such as an unknown verdict. Ignores known failures.
     pub(crate) fn not_checked(&self) -> Vec<String> {
         match &self.known {
             Some(known) => Snapshot::not_checked(&known.unexpected_findings(&self.findings)),

@@ -1,5 +1,5 @@
-//! Formats the results of `schism matrix`: a table of configurations and faults that marks each property as held or
-//! violated, followed by a sentence for each result that differs from its prediction.
+//! Formats the results of `schism matrix` as a table. Each *cell* tests one configuration (row) under one fault
+//! (column), and has a *prediction* of whether each property holds. A sentence below the table explains each mismatch.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,6 @@ use crate::prediction::Prediction;
 use crate::{Cell, CellTally, Grid};
 
 const MISMATCH_MARK: &str = "!!";
-
 const LEGEND: &str =
     "✓ held, ✗ violated, ? unknown, ~ no prediction, · not run; !! not as predicted";
 
@@ -26,7 +25,8 @@ pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
         }
     }
     let mismatches = tallies.values().flat_map(describe_mismatches).join("\n");
-    let text = format!("{}\n{LEGEND}\n\n{mismatches}", results::align_columns("", &lines, 0..0));
+    let table = results::align_columns(/* indent */ "", &lines, /* right-aligned */ 0..0);
+    let text = format!("{table}\n{LEGEND}\n\n{mismatches}");
     text.trim_end().to_owned()
 }
 
@@ -44,7 +44,7 @@ fn format_cell(cell: &Cell, tally: Option<&CellTally<'_>>) -> String {
 fn format_property(tally: &CellTally<'_>, prediction: &Prediction) -> String {
     let property = &prediction.property;
     let mark = if tally.is_violated(prediction) { '✗' } else { '✓' };
-    // This verdict is about the prediction: `Valid` means that the runs confirmed it, even if it was of a violation.
+    // `Valid` here means that the runs confirmed the prediction, even if the prediction was a violation.
     match tally.agreement_with(prediction) {
         Verdict::Valid => format!("{property}{mark}"),
         Verdict::Invalid => format!("{MISMATCH_MARK}{property}{mark}"),

@@ -1,8 +1,8 @@
 //! The fault `reconfigure`: shuts down all nodes, and restarts them with other quorums or ring weights.
 //!
-//! What a node may assume about its data depends on the configuration under which it was written:
-//! with a larger `n` or another share of the ring, a node is a replica of keys it has never seen. A
-//! correct store notices this and fetches these keys before it answers reads of them.
+//! A *keyspace* is a group of keys with its own replica count `n` and read and write quorums `r` and `w`. With a larger
+//! `n` or another weight (share of the hash ring), a node becomes a replica of keys that it has never seen. A correct
+//! store notices this and fetches these keys before it answers reads of them.
 //!
 //! A node of weight 0 holds no keys, so weights also add and remove nodes. Each change builds on the previous one, and
 //! none is undone. A change begins only after the nodes have *caught up*: fetched the keys that the previous change
@@ -44,7 +44,7 @@ impl ReconfigureSpec {
         Reconfiguration { nodes: suite.node_names(), keyspaces, weights }
     }
 
-    /// Returns the configuration before this change: the initial one, with all changes that have an earlier fixed time.
+    /// Returns the configuration before this change, by applying every change whose start time `at` is earlier.
     fn configuration_before(&self, suite: &Suite) -> Result<Configuration, InvalidConfiguration> {
         let others = suite.faults.iter().filter_map(FaultSpec::options::<Reconfigure>);
         let others = others.filter(|spec| spec.at.is_some() && spec.at < self.at);
@@ -123,14 +123,14 @@ impl Fault for Reconfigure {
         Ok(())
     }
 
-    /// Plans no change if another fault kills or pauses a node meanwhile, or if a planned change would become invalid.
+    /// Plans the change, unless a node is killed or paused at that time, or some configuration would become invalid.
     fn draw(spec: &ReconfigureSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let all_nodes = CommonOptions { at_once: AtOnce::All, ..spec.common() };
         if all_nodes.choose_nodes(cx, rng).is_empty() {
             return Vec::new();
         }
         let timed = cx.for_whole_window(spec.change(cx.suite));
-        // Add the change to a trial plan, to see whether all configurations stay valid. Its numbers do not matter.
+        // Check all configurations of a trial plan with this change. The IDs `fault` and `spec` are placeholders.
         let planned_change = PlannedFault {
             fault: 0,
             spec: 0,
@@ -151,14 +151,14 @@ impl Fault for Reconfigure {
         suite: &Suite,
         path: &[PathSegment],
     ) -> ValidationResult {
-        let below = |name: &str| [path, &[name.into()]].concat();
+        let path_of = |name: &str| [path, &[name.into()]].concat();
         if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
             return Err(invalid_key(path, "nodes", "must name every node of the cluster"));
         }
         for name in act.keyspaces.keys() {
-            require_keyspace(suite, name, &below("keyspaces"))?;
+            require_keyspace(suite, name, &path_of("keyspaces"))?;
         }
-        validate_weights(suite, &act.weights, &below("weights"))
+        validate_weights(suite, &act.weights, &path_of("weights"))
     }
 
     fn describe_options(_: &ReconfigureSpec) -> OptionsInfo {

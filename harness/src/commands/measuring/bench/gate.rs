@@ -1,6 +1,6 @@
 //! `schism bench --rounds`: a performance regression gate. It repeats a benchmark in *rounds*, each on a new cluster,
-//! and compares the *candidate* (the build under test) with a baseline: stored rounds, or another build that runs in
-//! turns with it. A *gap* is a reason why the comparison cannot be decided, such as too few samples.
+//! and compares the *candidate* (the build under test) with a baseline. That is either a stored result, or another
+//! build whose rounds alternate with the candidate's. A *gap* is a reason why the comparison cannot be decided.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -88,7 +88,8 @@ impl GateArguments {
         let rates = benchmark.rates.iter().map(|pace| Step::name_of(pace.rate()));
         let planned = RunConditions::planned(&benchmark.description(), Some(describe_machine()))
             .with_rates(rates);
-        let mut gaps = conditions::gaps(&BenchRound::gate_conditions(stored), &[planned], false);
+        let baseline = BenchRound::gate_conditions(stored);
+        let mut gaps = conditions::gaps(&baseline, &[planned], /* are_paired */ false);
         let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
         gaps.extend(benchmark.sample_shortfall(percentiles).filter(|_| self.baseline.is_some()));
         gaps
@@ -109,7 +110,8 @@ pub(super) fn run(
     let schedule = plan_rounds(arguments, &prepared, !stored.is_empty(), dir.clone())?;
     // Save the result as interrupted first, so that an aborted command never leaves what looks like a valid baseline.
     let info = RunInfo { interrupted: true, ..prepared.info.clone() };
-    let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interrupted_gap()], &[]));
+    let unknown = Ruling::of(/* is_violated */ false, [interrupted_gap()], &[]);
+    let mut unfinished = Gate::new(info, /* rounds */ 0, unknown);
     unfinished.baseline = options.baseline.as_ref().map(|path| path.display().to_string());
     unfinished.save(&dir).map_err(Failure::harness)?;
     let (suite, mut completed, count) = (&prepared.info.suite, 0, schedule.seeds.count());
@@ -120,7 +122,7 @@ pub(super) fn run(
     };
     schedule.execute(on_round).map_err(Failure::harness)?;
     let [baseline_dir, candidate_dir] = schedule.sides();
-    let are_paired = schedule.before.is_some();
+    let are_paired = schedule.before.is_some(); // A baseline build ran too.
     let baseline =
         if are_paired { read_rounds(&baseline_dir).map_err(Failure::harness)? } else { stored };
     let candidate = read_rounds(&candidate_dir).map_err(Failure::harness)?;
@@ -128,6 +130,7 @@ pub(super) fn run(
     let info = measured_info(prepared.info, &candidate[0].bench.run, options);
     let mut gate = rounds.evaluate(options.tolerances(), &benchmark.suite.waive, info);
     gate.baseline = unfinished.baseline;
+    // A baseline checks latency and throughput, so drop the remark that they went unchecked for lack of thresholds.
     gate.ruling.not_checked.retain(|note| options.baseline.is_none() || note != NO_THRESHOLDS_NOTE);
     let steps = candidate[0].bench.steps.iter().map(Step::name).collect_vec();
     let [baseline_dirs, candidate_dirs] = [baseline, candidate]

@@ -42,7 +42,7 @@ pub(super) struct HistoryResult<'a> {
 }
 
 impl HistoryResult<'_> {
-    /// Applies `waivers` to the findings, and derives the verdict from the rest.
+    /// Marks the gaps that `waivers` accept, and derives the verdict from the violations and the remaining gaps.
     pub(super) fn new<'a>(
         history: &'a Path,
         selected: SelectedFindings,
@@ -72,9 +72,10 @@ impl HistoryResult<'_> {
     pub(super) fn text(&self) -> String {
         let path = one_line(&self.history.to_string_lossy(), MESSAGE_CHARS);
         let findings = results::findings_text(&self.findings, &self.faults, style());
-        let unchecked = Ruling::of(false, self.not_checked.iter().map(Gap::scope), &[]);
-        let scope = gaps::text(&unchecked, WaiverSyntax::Option, style());
-        format!("{path}\n{findings}{}{scope}", if scope.is_empty() { "" } else { "\n" })
+        let skipped = self.not_checked.iter().map(Gap::scope); // These do not affect the verdict.
+        let ruling = Ruling::of(/* is_violated */ false, skipped, /* waivers */ &[]);
+        let footer = gaps::text(&ruling, WaiverSyntax::Option, style());
+        format!("{path}\n{findings}{}{footer}", if footer.is_empty() { "" } else { "\n" })
     }
 
     /// Renders the result of `--verify`, which checks a *certificate*: a saved proof of the verdict for one property.
@@ -92,8 +93,8 @@ impl HistoryResult<'_> {
     }
 
     pub(super) fn add_to(&self, reporter: &mut Reporter) {
-        // An unreadable file is reported as an error of the command. A failed test case would stay in merged results
-        // even after a rerun with the correct file.
+        // Report an unreadable file as an error of the command, not as a failed test case. Results of several commands
+        // are merged, so a failed case would remain even after a rerun with the correct file.
         if let Some(error) = &self.error {
             let invocation = &mut reporter.recorder.invocation;
             let errors = invocation.error.take().into_iter().chain([secrets::mask(error)]);
@@ -106,7 +107,7 @@ impl HistoryResult<'_> {
             Some(symptoms) => case.explain_symptoms(&self.findings, symptoms),
             None => case.explain_findings(&self.findings),
         }
-        reporter.keep_for_snapshot(&self.findings, self.known.as_ref(), false);
+        reporter.keep_for_snapshot(&self.findings, self.known.as_ref(), false); // Not cut short.
         case.scope.not_checked.extend(self.not_checked.iter().cloned());
         reporter.add(case);
     }

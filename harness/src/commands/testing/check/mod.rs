@@ -32,13 +32,14 @@ const MESSAGE_CHARS: usize = 2_000;
 /// still checked, and the exit code is [`WRONG_USAGE`].
 pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
     let histories = &arguments.histories;
+    // The reporter collects and saves the results. It must ignore `--json`, because this command prints its own JSON.
     arguments.result.without_json_flag().with_reporter("check", |reporter| {
         arguments.validate().map_err(Failure::usage)?;
-        let Some(snapshots) = arguments.snapshot.directory() else {
+        let Some(snapshot_dir) = arguments.snapshot.directory() else {
             let check = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
             return arguments.snapshot.with_comparison(FindingsOrigin::Recorded, check)(reporter);
         };
-        snapshots.check_all(
+        snapshot_dir.check_all(
             histories,
             HistorySource::is_single_history,
             reporter,
@@ -95,7 +96,7 @@ fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Resul
 
 fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a> {
     let message = failure_text(failure);
-    // A history error quotes the input, so it is cut to one line. Other errors have several lines by design.
+    // A parse error quotes the input, which may be huge, so it is cut to one line. Other errors are printed in full.
     if failure.error.is::<HistoryError>() {
         print_error(&one_line(&message, MESSAGE_CHARS));
     } else {
