@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Seeds {
-    /// The seed that is run first.
+    /// The seed that is run first. It is above `last` if the range wraps around.
     pub first: u64,
     last: u64,
 }

@@ -3,7 +3,7 @@
 //! A [`Table`] lists configurations (rows) and faults (columns). It expands to a [`Grid`], in which each [`Cell`] is
 //! the suite for one row and column. Each cell runs once per seed, and a [`CellTally`] combines its verdicts. All cells
 //! run with one seed before any gets the next, so changes in the machine's speed affect all of them alike. The module
-//! [`matrix`] runs such a grid only to compare each cell's verdict with a predicted one, and measures no latencies.
+//! [`matrix`] is a variant that measures no latencies, and only compares each cell's verdict with a predicted one.
 
 mod axes;
 mod dynamo;
@@ -66,18 +66,18 @@ impl SweepRunner {
         let started_at = jiff::Timestamp::now();
         let start = Instant::now();
         let mut tallies = grid.cells.iter().map(CellTally::new).collect_vec();
-        let mut samples = BTreeMap::<(usize, &str), Samples>::new();
+        let mut samples = BTreeMap::<(usize, &str), Samples>::new(); // By cell index and keyspace.
         let tasks = iproduct!(self.seeds.iter(), 0..grid.cells.len());
         let total = tasks.size_hint().0;
         let mut runs = 0;
         let cells_dir = self.output_dir.join("cells");
         let directories: Result<Vec<_>> =
             grid.cells.iter().map(|cell| cell.write_suite(&cells_dir)).collect();
-        let result = directories.and_then(|directories| {
-            let work = |&(seed, index): &(u64, usize)| {
+        let sweep_result = directories.and_then(|directories| {
+            let run_cell = |&(seed, index): &(u64, usize)| {
                 self.run(&grid.cells[index], seed, &directories[index])
             };
-            self.executor.for_each(tasks, work, |(seed, index), (outcome, history)| {
+            self.executor.for_each(tasks, run_cell, |(seed, index), (outcome, history)| {
                 runs += 1;
                 let cell = &grid.cells[index];
                 let time_left =
@@ -114,10 +114,10 @@ impl SweepRunner {
             faults: grid.faults.clone(),
             cells: cells.collect(),
         };
-        (Measurements { sweep, samples: samples.into_values().collect() }, result)
+        (Measurements { sweep, samples: samples.into_values().collect() }, sweep_result)
     }
 
-    /// Runs `cell` with one seed. Reads its history before the next run may start, which parsing would slow down.
+    /// Runs `cell` with one seed. Parses the history here, because parsing it during the next run would slow that run.
     fn run(&self, cell: &Cell, seed: u64, directory: &Path) -> Result<(RunOutcome, History)> {
         let plan = Plan::resolve(cell.suite.clone(), seed);
         let outcome = self.executor.run_plan(&plan, &directory.join(seed.to_string()))?;
@@ -137,6 +137,6 @@ fn format_time_left(time_left: Duration) -> String {
     }
 }
 
-// Fills the registry, so that tests can parse suites.
+// Linking `harness` registers the targets and faults by name, which tests need in order to parse suites.
 #[cfg(test)]
 use harness as _;

@@ -1,9 +1,9 @@
-//! Predicts from quorum theory which checkers pass on a keyspace of the bundled store under a given fault. A key has N
-//! replicas, of which a read needs R and a write W. A sloppy quorum may count other nodes in place of replicas.
+//! Predicts from quorum theory which checkers pass under a given fault, for a keyspace of the bundled store (schism's
+//! own database). A key has N replicas. A read needs R of them and a write W. A sloppy quorum counts other nodes too.
 //!
-//! Strict quorums with R + W > N overlap, so a read sees every completed write. Linearizability also needs reads that
-//! write back, and versions that do not come from clocks, as in the policy `register` (ABD). Its writes read first and
-//! its reads may write, so each of its operations needs max(R, W) replicas.
+//! Strict quorums with R + W > N overlap, so a read sees every completed write. For linearizability, reads must also
+//! write back what they return, and versions must not come from clocks. The conflict policy `register` (the ABD
+//! algorithm) does both. Each of its operations may both read and write, so it needs max(R, W) replicas.
 
 use checker::pbs::PartialQuorum;
 use plan::suite::Suite;
@@ -26,7 +26,8 @@ struct KeyspaceUnderFault {
 /// Returns N, R and W of a keyspace of the bundled store in one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let is_supported = cluster.supports(Capability::Placement) && cluster.datacentres.is_empty();
+    let is_bundled_store = cluster.supports(Capability::Placement);
+    let is_supported = is_bundled_store && cluster.datacentres.is_empty();
     let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_supported)?;
     let Keyspace { n, r, w, .. } = *keyspace;
     let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|count| count as u32);
@@ -43,7 +44,8 @@ pub(super) fn expected_verdict(
     let (quorum, settings) = (quorum(suite, keyspace)?, suite.cluster.keyspaces.get(keyspace)?);
     let entry = suite.workloads.iter().find(|entry| entry.workload.keyspace() == keyspace)?;
     let is_register = matches!(entry.workload.without_command(), WorkloadSpec::Register(_));
-    // The rules cover register workloads without siblings (concurrent values), and other workloads with them.
+    // The policy `siblings` keeps concurrent values. The rules assume that register workloads never use it, that all
+    // others do, and that it has the default kind of version vector (`causality`).
     if is_register == (settings.policy == Policy::Siblings) || !settings.causality.is_default() {
         return None;
     }

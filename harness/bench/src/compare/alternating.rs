@@ -37,7 +37,7 @@ impl AlternatingRuns {
 
     /// If `run` was made by alternating runs, returns the directory that holds both sides, and the round's number.
     pub(super) fn round(run: &ComparedRun) -> Option<(&Path, u64)> {
-        let mut parents = run.directory.ancestors().skip(2);
+        let mut parents = run.directory.ancestors().skip(2); // Skips `RUN` and `SUITE`.
         let round = parents.next()?.file_name()?.to_str()?.parse().ok()?;
         let side = parents.next()?;
         let is_side = SIDES.iter().any(|name| side.ends_with(name));
@@ -46,7 +46,7 @@ impl AlternatingRuns {
 
     /// Whether the run in `directory` belongs to the baseline of a comparison stored at or below `root`.
     pub(super) fn is_baseline_below(directory: &Path, root: &Path) -> bool {
-        let side = directory.ancestors().nth(3);
+        let side = directory.ancestors().nth(3); // Skips `RUN`, `SUITE` and the round.
         side.is_some_and(|side| side.ends_with(BEFORE) && side != root && side.starts_with(root))
     }
 
@@ -59,7 +59,8 @@ impl AlternatingRuns {
     pub fn execute(&self, mut on_round: impl FnMut()) -> Result<()> {
         let run_round = |&(round, seed): &(usize, u64)| {
             // The sides take turns to go first, because the second run may benefit from warm caches.
-            [round % 2, 1 - round % 2].into_iter().try_for_each(|side| {
+            let side_order = if round % 2 == 0 { [0, 1] } else { [1, 0] }; // Indices into `SIDES`.
+            side_order.into_iter().try_for_each(|side: usize| {
                 let Some(subject) = [self.before.as_ref(), Some(&self.after)][side] else {
                     return Ok(());
                 };

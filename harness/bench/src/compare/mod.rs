@@ -78,7 +78,7 @@ pub struct Comparison {
     pub gaps: Vec<Undecided>,
     /// Reasons that would make the verdict unknown, but that the user waived when starting the runs.
     waived: Vec<Waived>,
-    /// Whether latencies were left out, because only one side measured them from each operation's scheduled time.
+    /// Whether latencies were left out, because one side sent at a fixed rate (open loop) and the other did not.
     pub(crate) lacks_latencies: bool,
     /// For sweeps (grids of configurations and faults), the number of grid cells that only one side has.
     pub(crate) unmatched_cells: usize,
@@ -102,7 +102,7 @@ impl Comparison {
             return sweeps::compare([before, after]);
         }
         let (mut before, mut after) = (ComparisonSide::read(before)?, ComparisonSide::read(after)?);
-        // Runs on both sides count only as "after", so one run can be compared with the directory that contains it.
+        // A run found on both sides counts only as "after". This lets users compare a run with its parent directory.
         before.runs.retain(|run| after.runs.iter().all(|other| other.directory != run.directory));
         ensure!(!before.runs.is_empty(), "both sides are the same runs");
         let are_paired = retain_paired_runs(&mut before, &mut after);
@@ -125,27 +125,30 @@ impl Comparison {
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
         let all_runs = || before.runs.iter().chain(&after.runs);
         let violated: BTreeSet<_> = all_runs().flat_map(|run| run.violated.clone()).collect();
-        let alpha_each = alpha / violated.len().max(1) as f64;
+        let property_alpha = alpha / violated.len().max(1) as f64;
         let properties = violated.into_iter().map(|name| {
             let counts = [before.violation_count(&name), after.violation_count(&name)];
             let is_violated = |run: &&ComparedRun| run.violated.contains(&name);
             let example = after.runs.iter().chain(&before.runs).find(is_violated);
             let example = example.map_or_default(|run| run.directory.clone());
             // An improvement must hold even if every run with an unknown verdict hides a violation.
-            let at_worst = [counts[0], runs[1].min(counts[1] + unknown_runs)];
-            let mut change = compare_violations(counts, runs, alpha_each);
-            let is_robust = compare_violations(at_worst, runs, alpha_each) == Difference::Better;
+            let worst_case = [counts[0], runs[1].min(counts[1] + unknown_runs)];
+            let mut change = compare_violations(counts, runs, property_alpha);
+            let is_robust =
+                compare_violations(worst_case, runs, property_alpha) == Difference::Better;
             if change == Difference::Better && !is_robust {
                 change = Difference::None;
             }
             PropertyChange { name, violating_runs: counts, runs, example, change }
         });
+        // `run.workloads` also says which workloads ran in an open loop. Their names were compared earlier.
         let workloads_of =
             |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let workloads: [BTreeSet<_>; 2] = [workloads_of(before), workloads_of(after)];
         let lacks_latencies = workloads[0] != workloads[1];
         let mut missing_metrics: BTreeSet<_> = all_runs().flat_map(expected_metrics).collect();
         missing_metrics.retain(|metric| !(lacks_latencies && metric.statistic.is_latency()));
+        // Move the metrics that every run has from `missing_metrics` to `common`.
         let mut common = Vec::new();
         missing_metrics.retain(|metric| {
             let values = before.values(metric).zip(after.values(metric));

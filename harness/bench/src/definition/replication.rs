@@ -27,7 +27,7 @@ pub(super) struct Replication {
 }
 
 impl Replication {
-    /// Applies the options to the keyspace `name` of `suite`. Running servers (`is_external`) cannot be reconfigured.
+    /// Applies the options to the keyspace `name` of `suite`. `is_external` means that the servers are already running.
     pub(super) fn apply(&self, suite: &mut Suite, name: &str, is_external: bool) -> Result<()> {
         if *self == Replication::default() {
             return Ok(());
@@ -38,7 +38,7 @@ impl Replication {
             "-n, -r, -w and --policy need the bundled store, not {}",
             cluster.target_name()
         );
-        // `--policy siblings` alone is allowed, because it only describes the keyspace that the servers already have.
+        // Running servers accept only `--policy siblings`: it changes nothing, and only tells clients their policy.
         let only_siblings =
             Replication { policy: Some(Policy::Siblings), ..Replication::default() };
         if is_external && *self != only_siblings {

@@ -13,7 +13,7 @@ use super::foreign_cluster;
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-/// The `foreign-disk` fault, and the state of one injection. A plan stores only the node's name for it (its `Act`).
+/// The `foreign-disk` fault, and the state of one injection. Its `Act`, the injection as planned, is the node's name.
 pub struct ForeignDisk {
     node: String,
     is_injected: bool,
@@ -66,14 +66,14 @@ impl Nemesis for ForeignDisk {
         self.is_injected = true;
         let deleted_keys = replace_with_foreign(cx.cluster.disk(&self.node)?).await?;
         cx.evidence.note("keys deleted in the other cluster", deleted_keys);
-        let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);
-        cx.evidence.set_effective(deleted_keys > 0 && start != Some(StartOutcome::Unknown));
-        let outcome = match start {
+        let start_outcome = cx.cluster.start_and_watch(node).await?.remove(&self.node);
+        cx.evidence.set_effective(deleted_keys > 0 && start_outcome != Some(StartOutcome::Unknown));
+        let description = match start_outcome {
             Some(StartOutcome::Refused(reason)) => format!("refused: {reason}"),
             Some(StartOutcome::Running) => "it started, and answers".to_owned(),
             _ => "neither answered nor refused".to_owned(),
         };
-        cx.evidence.note("on the foreign directory", outcome);
+        cx.evidence.note("on the foreign directory", description);
         Ok(())
     }
 
@@ -96,8 +96,8 @@ async fn replace_with_foreign(mut disk: Disk<'_>) -> Result<usize> {
     let keys = foreign_cluster::sample_keys(&disk.node().data);
     disk.erase()?;
     let config = read_config(disk.node())?;
-    let created = foreign_cluster::populate_data_dir(config, &keys).await;
-    created.context("failed to create the data directory of another cluster")?;
-    disk.allow_refusal();
+    let result = foreign_cluster::populate_data_dir(config, &keys).await;
+    result.context("failed to create the data directory of another cluster")?;
+    disk.allow_refusal(); // If the node now rejects its data and exits, that does not count as a crash.
     Ok(keys.len())
 }

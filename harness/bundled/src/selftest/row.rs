@@ -5,8 +5,8 @@ use store::Bug;
 
 use super::trial::{DetectionCost, TrialReport};
 
-/// The results for one bug: a cost for each seed that found it, the number of seeds that missed it, and the verdicts of
-/// the control runs, which are runs without the bug.
+/// The results for one bug. `found` has the search effort (runs, time, operations) of each seed that found it. `missed`
+/// counts the other seeds. `controls` has the verdicts of the *control runs*, which are runs without the bug.
 #[derive(Clone, Debug)]
 pub struct SelftestRow {
     /// The planted bug.
@@ -29,9 +29,9 @@ impl SelftestRow {
         }
     }
 
-    /// Rates the harness: invalid if it missed the bug or failed a control run, unknown if one was inconclusive.
+    /// Returns invalid if any seed missed the bug. Otherwise, returns the worst verdict of the control runs, if any.
     pub fn verdict(&self) -> Verdict {
-        let detection = Verdict::of(self.missed > 0, &[]);
+        let detection = if self.missed > 0 { Verdict::Invalid } else { Verdict::Valid };
         Verdict::worst(self.controls.iter().copied().chain([detection]))
     }
 

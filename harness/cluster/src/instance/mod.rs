@@ -2,7 +2,7 @@
 //!
 //! The harness controls it with two kinds of message, both answered in JSON: a [`ProcessCommand`] starts or signals the
 //! process and awaits the effect, and a [`MachineRequest`] is any other, synchronous operation. Both are serializable,
-//! so the same code runs on remote hosts. An *external* server is any but the bundled store.
+//! so the same code runs on remote hosts. An *external* server is any database other than schism's own.
 
 mod antithesis;
 mod clock;
@@ -44,7 +44,7 @@ pub struct Instance {
     start_options: StartOptions,
     /// The node's network namespace, or `None` if the node shares the harness's.
     network: Option<OwnedFd>,
-    /// Drops the node's packets in a simulated power loss, so that peers get no FIN or RST. Without it, they do.
+    /// Drops the node's packets in a simulated power loss. If it is `None`, peers see the connections close.
     packet_blocker: Option<Arc<Silence>>,
     /// The root file system, if the node runs in a container image.
     rootfs: Option<Rootfs>,
@@ -65,7 +65,7 @@ pub struct Instance {
     /// The client port of an external server.
     port: Option<u16>,
     stop_signal: Signal,
-    /// The graceful shutdown in progress, if the server is not its container's first process but runs under a wrapper.
+    /// The graceful shutdown in progress. It is set only if a wrapper, such as a shell script, has started the server.
     shutdown: Option<WrappedShutdown>,
     /// The entries of the node's directory before its first start.
     initial_files: Vec<PathBuf>,
@@ -100,20 +100,18 @@ pub(super) struct StopResult {
 impl Instance {
     /// Executes `command`. All commands except `Start` fail if the node was never started.
     pub(super) async fn execute(&mut self, command: ProcessCommand) -> Result<Value> {
-        self.update_pause_flag(&command)?;
+        self.update_pause_flag(&command)?; // Keeps the user's programs from starting in a paused container.
         if let ProcessCommand::Start = command {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
             self.populate_new_disk()?;
-            self.power_on()?;
+            self.power_on()?; // Lets packets through again after a power loss.
             self.footprint.watch_start();
             let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.directory.join(LOG));
-            let in_image = self
-                .rootfs
-                .as_ref()
-                .map(|rootfs| rootfs.contain(&self.start_options))
-                .transpose()?;
-            let start = in_image.as_ref().unwrap_or(&self.start_options);
-            // The disk can intercept sync(2) and syncfs(2) only in processes that its own spawner has started.
+            let container_start = self.rootfs.as_ref().map(|it| it.contain(&self.start_options));
+            let container_start = container_start.transpose()?;
+            let start = container_start.as_ref().unwrap_or(&self.start_options);
+            // A spawner starts processes on our behalf. The simulated disk intercepts sync(2) and syncfs(2) only in
+            // processes that its own spawner has started, so prefer that one.
             let spawner = self.data.mounted().map(|disk| &disk.spawner);
             let spawner = spawner.or(self.rootfs.as_ref().and_then(Rootfs::spawner));
             let process = NodeProcess::spawn_on(spawner, &self.name, start, network, &log).await?;

@@ -1,4 +1,5 @@
-//! Lists and renames the nodes of an *act* (one planned fault injection). Renaming can aim it at the current leader.
+//! Lists and renames the nodes of an *act* (one planned fault injection). A plan cannot know which node will be the
+//! leader, so an act that aims at the leader has its nodes renamed at run time.
 
 use super::ImpairAct;
 use crate::configuration::Reconfiguration;
@@ -73,10 +74,10 @@ impl_affected!(Reconfiguration.nodes);
 
 impl Affected for ScenarioAct {
     fn named_nodes(&self) -> &[String] {
-        &self.reserved
+        &self.reserved // All nodes, because a step of the scenario may target any.
     }
 
     fn rename_nodes(&mut self, new_name: &dyn Fn(&str) -> String) {
-        self.nodes.rename_nodes(new_name);
+        self.nodes.rename_nodes(new_name); // `reserved` lists all nodes, so it needs no renaming.
     }
 }

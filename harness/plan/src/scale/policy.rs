@@ -81,7 +81,7 @@ fn seconds<const N: u64>() -> Duration {
     Duration::from_secs(N)
 }
 
-/// The current value of a metric, with its thresholds.
+/// The current value of a metric, with its thresholds. Latencies are in seconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Gauge {
     pub(super) metric: ScalingMetric,
@@ -123,7 +123,7 @@ impl Policy {
         let members = load.members as f64;
         // The factor by which each member's share of the load rises if one member leaves.
         let share_factor = if load.members > 1 { members / (members - 1.0) } else { f64::INFINITY };
-        let proportional = |metric, value: f64, thresholds: Option<Thresholds>| {
+        let scaled_gauge = |metric, value: f64, thresholds: Option<Thresholds>| {
             let after_shrink = if value > 0.0 { value * share_factor } else { 0.0 };
             thresholds.map(|thresholds| Gauge { metric, value, after_shrink, thresholds })
         };
@@ -134,9 +134,9 @@ impl Policy {
         });
         let operations = load.operations_per_second / members;
         let all = [
-            proportional(ScalingMetric::Operations, operations, self.operations),
+            scaled_gauge(ScalingMetric::Operations, operations, self.operations),
             p99,
-            proportional(ScalingMetric::DiskBytes, load.fullest_bytes as f64, self.disk_bytes),
+            scaled_gauge(ScalingMetric::DiskBytes, load.fullest_bytes as f64, self.disk_bytes),
         ];
         all.into_iter().flatten().collect()
     }

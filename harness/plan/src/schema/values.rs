@@ -61,6 +61,7 @@ schemas! { |generator|
     HostOrCommand = {
         "anyOf": [generator.subschema_for::<HostName>(), generator.subschema_for::<Vec<String>>()],
     }
+    // A waiver lets a run pass despite a *gap*: missing evidence that would make the verdict unknown.
     Waiver = {
         "type": "object",
         "additionalProperties": false,

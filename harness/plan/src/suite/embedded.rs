@@ -48,7 +48,7 @@ pub const STORE_SUITES: &[EmbeddedSuite] = embedded!("":
     "stale-reads"
 );
 
-/// Suites for servers other than the bundled store.
+/// Suites for external servers, such as etcd or Redis.
 pub const TARGET_SUITES: &[EmbeddedSuite] = embedded!("targets/":
     "etcd"
     "etcd-serializable"
@@ -120,7 +120,7 @@ pub const TARGET_SUITES: &[EmbeddedSuite] = embedded!("targets/":
     "minio-power-loss"
 );
 
-/// Benchmarks, which only `schism bench` takes.
+/// Benchmark definitions. Only `schism bench` can run them.
 const BENCHMARKS: &[EmbeddedSuite] = embedded!("": "bench");
 
 /// For each planted bug (a deliberate defect in the bundled store), the suite of the same name that detects it.

@@ -1,5 +1,5 @@
-//! The suite key `timeouts`: how long the harness waits for start-up, admin commands, recovery and *final reads*, which
-//! fetch the data at the end of a run. They follow the phase `quiesce`, in which the cluster may settle without load.
+//! The suite key `timeouts`: how long the harness waits for start-up, admin commands, recovery and final reads. A run
+//! ends with the phase `quiesce`, in which the cluster settles without load. The *final reads* then fetch all its data.
 
 use std::time::Duration;
 
@@ -120,7 +120,7 @@ impl Timeouts {
         self.warm_up.unwrap_or(self.availability_timeout())
     }
 
-    /// Returns how long a ready server may still reject requests. Two other timeouts derive their defaults from it.
+    /// Returns how long a started server may take to serve requests. The defaults of `warm-up` and `recovery` use it.
     fn availability_timeout(&self) -> Duration {
         self.startup().max(Duration::from_mins(1))
     }

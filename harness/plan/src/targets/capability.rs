@@ -1,8 +1,7 @@
 //! The optional features of a *target* (a database under test), which faults and suite settings can require.
 
-/// An optional feature of a target. A suite is rejected if it uses a fault or a setting that needs a missing one.
-/// A target has the first five by implementing a trait. It declares the others in
-/// [`TargetInfo::capabilities`](super::TargetInfo::capabilities).
+/// An optional feature of a target. A suite is rejected if it needs one that its target lacks. A target gets those from
+/// `Leader` to `Placement` by implementing a trait, and lists the others in its [`TargetInfo`](super::TargetInfo).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Capability {
     /// The harness can find the current leader, through [`Leader`](super::Leader).
@@ -18,16 +17,16 @@ pub enum Capability {
     /// A node's data directory is on the harness's FUSE file system, which sees its file operations. This holds for
     /// every target with [`needs_sandbox`](super::TargetInfo::needs_sandbox).
     FileOperations,
-    /// The servers elect no leader, so the harness fences a lost primary and calls
-    /// [`Leader::promote`](super::Leader::promote).
+    /// The servers elect no leader. If the primary is lost, the harness cuts it off from the network, and makes another
+    /// node the primary with [`Leader::promote`](super::Leader::promote).
     Failover,
     /// Every node serves reads, not only the primary.
     ReplicaReads,
     /// [`Replicas::state`](super::Replicas::state) returns digests (hashes) of a node's data, which show whether
     /// replicas have converged. Without them, the harness reads every key.
     Digests,
-    /// Nodes report pending background work, so equal digests on idle nodes prove that replication is complete. A write
-    /// that is still missing then counts as lost, without waiting for a deadline. Requires `Digests`.
+    /// Nodes report whether they have background work left. If none has and all digests are equal, replication is
+    /// complete. The harness can then report a missing write as lost without waiting any longer. Requires `Digests`.
     BackgroundWork,
     /// A node can restart with another build of its program.
     Upgrade,

@@ -20,7 +20,7 @@ use sandbox::image::Image;
 use super::RunObserver;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// The most lines of build output that one poll forwards. A pipe holds fewer, so the poll after the exit reads it all.
+/// The most lines of build output that one poll forwards. It exceeds a pipe's capacity, so the last poll loses none.
 const LINES_PER_POLL_MAX: usize = 100_000;
 
 /// Calls [`prepare`] and then [`enter_network`], whose result it returns.
@@ -29,8 +29,8 @@ pub fn enter(plan: &Plan, network_mode: NetworkMode, observer: &dyn RunObserver)
     enter_network(plan, network_mode, observer)
 }
 
-/// Moves this process into the network of `network_mode`, or, if `plan` uses remote hosts, locks them against other
-/// runs. Returns the name of the mode in use, which may be a fallback, for reports.
+/// Moves this process into the network of `network_mode`. If `plan` uses remote hosts, locks them against other runs
+/// instead. Returns the name of the mode in use, which differs from the requested one if namespaces are unavailable.
 pub fn enter_network(
     plan: &Plan,
     network_mode: NetworkMode,
@@ -53,7 +53,8 @@ pub fn enter_network(
     Ok(network_mode)
 }
 
-/// Builds the target, unpacks images and calls [`announce`]. It runs first, as namespaces cut off network and Docker.
+/// Builds the target, unpacks images and calls [`announce`]. Call it before [`enter_network`], because the internet and
+/// Docker are unreachable from inside the namespaces.
 pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     require_secrets(&plan.suite)?;
     build(&plan.suite, observer)?;
@@ -66,7 +67,6 @@ pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     Ok(())
 }
 
-/// Runs the target's `build` command. It may download dependencies, so it runs before the namespaces are entered.
 fn build(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
     let Some(TargetSpec::Described(target)) = &suite.cluster.target else { return Ok(()) };
     let Some((program, arguments)) = target.build.split_first() else { return Ok(()) };
@@ -85,7 +85,7 @@ fn build(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
     Ok(())
 }
 
-/// Forwards the output of `child` until it exits. A reader thread would keep this process from entering namespaces.
+/// Forwards the output of `child` until it exits. It polls, as only a single-threaded process can enter namespaces.
 fn forward_until_exit(
     mut child: Child,
     output: PipeReader,
@@ -97,7 +97,7 @@ fn forward_until_exit(
     loop {
         let status = child.try_wait()?;
         for line in lines.by_ref().map_while(Result::ok).take(LINES_PER_POLL_MAX) {
-            observer.message(&logs::escape::for_log(&line.text, false));
+            observer.message(&logs::escape::for_log(&line.text, /* keeps_colours */ false));
         }
         match status {
             Some(status) => return Ok(status),
@@ -107,7 +107,7 @@ fn forward_until_exit(
 }
 
 /// Tells the user what the run will do to the Compose services or remote hosts of `suite`, if it has any.
-pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
+pub fn announce(suite: &Suite, may_partition: bool, observer: &dyn RunObserver) {
     if let Some(project) = suite.cluster.project() {
         announce_compose_services(project, observer);
     }
@@ -123,7 +123,7 @@ pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
     observer.message(&format!("opens   ports {ports} there, to anyone who can reach the hosts"));
     observer.message("stops   the nodes that this run starts there, and no other process");
     let traffic = "all IPv4 traffic between these hosts but SSH, in the nftables table `ip schism`";
-    observer.message(&format!("blocks  {}", if cuts_links { traffic } else { "nothing" }));
+    observer.message(&format!("blocks  {}", if may_partition { traffic } else { "nothing" }));
 }
 
 /// Prints the role of each Compose service in the test, and the Compose keys that are ignored.

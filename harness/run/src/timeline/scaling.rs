@@ -1,6 +1,6 @@
-//! Autoscaling: periodically asks all members for their load (a *survey*), from which an [`Autoscaler`] decides whether
-//! to add or remove a node, by the suite's `cluster.scale` policy. Each decision is recorded in the history, and runs
-//! as a `join` or `leave` fault. Members change only in the fault phase, so that the cluster can settle at the end.
+//! Autoscaling: periodically asks all cluster members for their load (a *survey*). An [`Autoscaler`] then applies the
+//! suite's `cluster.scale` policy. If it decides to add or remove a node, that change runs as a `join` or `leave`
+//! fault. Members change only in the phase of the run that injects faults, so that the cluster can settle at the end.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -35,9 +35,9 @@ pub(crate) struct Scaling {
     /// The membership change in progress: its fault number, and when it was decided.
     pending_change: Option<(u64, Duration)>,
     /// The fault number for the next change, above those of all planned faults.
-    next_fault: u64,
-    /// Each fault records its index in the suite's list `faults`. Changes are not in it, and use the next free index.
-    entry: usize,
+    next_fault_number: u64,
+    /// Every fault records its index in the suite's `faults`. Changes are not listed there, so they use the next index.
+    suite_entry_index: usize,
 }
 
 impl Scaling {
@@ -55,8 +55,8 @@ impl Scaling {
             nodes,
             pending_survey: None,
             pending_change: None,
-            next_fault: last_planned_fault.unwrap_or(0) + 1,
-            entry: plan.suite.faults.len(),
+            next_fault_number: last_planned_fault.unwrap_or(0) + 1,
+            suite_entry_index: plan.suite.faults.len(),
         })
     }
 
@@ -77,14 +77,14 @@ impl Scaling {
                 Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
             self.next_survey = now + self.survey_interval;
         }
-        let Some(query) = self.pending_survey.take_if(|task| task.is_finished()) else {
+        let Some(task) = self.pending_survey.take_if(|it| it.is_finished()) else {
             return Ok(());
         };
-        let mut survey = query.await?;
+        let mut survey = task.await?;
         if !self.fault_phase.contains(&now) {
             return Ok(());
         }
-        // The autoscaler holds while a survey shows a membership change. The nodes may not know of ours yet, so add it.
+        // The autoscaler waits while a survey reports a membership change. The nodes may not show ours yet: add it.
         if self.pending_change.is_some() {
             survey.change.get_or_insert_with(|| "the last change has yet to begin".to_owned());
         }
@@ -93,8 +93,8 @@ impl Scaling {
         run.recorder.record_note(&self.decision_note(&decision, &observation))?;
         if decision.action != ScalingAction::Hold {
             let change = self.plan_change(decision.action, now);
-            self.pending_change = Some((self.next_fault, now));
-            self.next_fault += 1;
+            self.pending_change = Some((self.next_fault_number, now));
+            self.next_fault_number += 1;
             scheduler.begin(cluster, &change).await?;
         }
         Ok(())
@@ -107,8 +107,8 @@ impl Scaling {
         cluster: &mut Cluster,
         scheduler: &mut FaultScheduler,
     ) -> Result<()> {
-        let Some((number, since)) = self.pending_change else { return Ok(()) };
-        if scheduler.is_in_progress(number) && now < since + CHANGE_WAIT_MAX {
+        let Some((number, decided_at)) = self.pending_change else { return Ok(()) };
+        if scheduler.is_in_progress(number) && now < decided_at + CHANGE_WAIT_MAX {
             return Ok(());
         }
         self.pending_change = None;
@@ -121,7 +121,7 @@ impl Scaling {
             ScalingAction::Grow => membership_act("join", &self.nodes),
             _ => membership_act("leave", &self.nodes.iter().rev().cloned().collect::<Vec<_>>()),
         };
-        unplanned_fault(self.next_fault, self.entry, at, CHANGE_WAIT_MAX, act)
+        unplanned_fault(self.next_fault_number, self.suite_entry_index, at, CHANGE_WAIT_MAX, act)
     }
 
     fn decision_note(&self, decision: &Decision, observation: &Observation) -> Scale {
@@ -133,7 +133,7 @@ impl Scaling {
             },
             reason: decision.reason.clone(),
             load: observation.load.as_ref().ok().map(|load| json!(load)),
-            fault: (decision.action != ScalingAction::Hold).then_some(self.next_fault),
+            fault: (decision.action != ScalingAction::Hold).then_some(self.next_fault_number),
         }
     }
 }

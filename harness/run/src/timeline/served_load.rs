@@ -1,7 +1,7 @@
-//! Reports a workload that tested little, because less than half of its intended operations ("demand") succeeded while
-//! no fault was active. The report is a gap in the evidence, which usually makes the run Unknown. Two periods count:
-//! from the first success to the first fault, and the recovery phase once the cluster is available again. The time
-//! between faults does not, because the cluster may still be recovering.
+//! Detects a workload that tested little, because less than half of its intended operations (its *demand*) succeeded
+//! while no fault was active. This is recorded as a *gap*: missing evidence, which usually makes the verdict Unknown.
+//! Two periods count: from the first success to the first fault, and the end of the run once the cluster is available
+//! again. The time between faults does not count, because the cluster may still be recovering.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -17,44 +17,43 @@ use workloads::WorkloadSpec;
 use crate::evidence::workload_history::is_in_keyspace;
 use crate::history::recorder::Recorder;
 
-/// Fewer operations allow no conclusion.
+/// A workload with a lower demand is not checked, because so few operations allow no conclusion.
 const DEMAND_MIN: usize = 20;
-/// Stalls of the machine lower the expected number of operations, but at most to this fraction.
+/// In a *stall*, the machine is too busy to run the test. Stalls lower the expected load, at most to this fraction.
 const USABLE_FRACTION_MIN: f64 = 0.25;
-/// A shorter period may lie within one burst of other programs' work, and so be stalled more than the average.
-const BURST: Duration = Duration::from_secs(10);
+/// How long other programs may occupy the CPUs at a stretch. A shorter period may be stalled far more than the average.
+const CPU_BURST: Duration = Duration::from_secs(10);
 
 /// The period in which the clients ran. `period` is in nanoseconds since the run began.
 pub(super) struct LoadPeriod {
     pub(super) period: Range<u64>,
-    /// For how long the cluster was available at the end of `period`. Zero if it did not recover, or need not.
+    /// For how long the cluster was available at the end of `period`. Zero if it did not recover, or did not have to.
     pub(super) recovery: Duration,
     /// For how long the machine stalled the nodes and the harness in that period.
     pub(super) stalls: Period,
-    /// Whether other programs kept the run from the CPUs.
+    /// Whether other programs took CPU time that the run needed.
     pub(super) was_crowded_out: bool,
 }
 
 /// The operations of one workload outside the faults. Times are in nanoseconds.
 #[derive(Default)]
 struct LoadCounts<'h> {
-    /// Whether a definite error may be the right answer to any operation.
+    /// Whether a rejection may be the correct answer to any operation, as in a workload that the user has defined.
     expects_errors: bool,
-    length: u64,
+    measured_time: u64,
     /// The sum of the times that clients waited for replies.
     waited: u64,
-    /// The operations that ended in time, except the abandoned ones.
+    /// The number of operations that ended within their period, except the abandoned ones.
     ended: usize,
     /// The updates that clients abandoned on purpose (`abandon`), which say nothing about the server.
     abandoned: usize,
-
     failures: Vec<&'h Operation>,
 }
 
 impl LoadPeriod {
     /// Records a gap for each workload of which too few operations succeeded.
     pub(super) fn record_gaps(&self, plan: &Plan, recorder: &Recorder) -> Result<()> {
-        // A script is sent completely, however long that takes.
+        // A script is a fixed list of operations. All are sent, however long that takes, so none can be missing.
         if !plan.script.is_empty() || plan.suite.workloads.is_empty() {
             return Ok(());
         }
@@ -69,7 +68,7 @@ impl LoadPeriod {
 
     fn low_load_gap(&self, config: &Load, history: &History) -> Option<Gap> {
         let spec = config.workload.without_command();
-        // Test commands take as long as they like, and report their own failures.
+        // This workload runs the user's own programs, which may take any time and report their own failures.
         if matches!(spec, WorkloadSpec::TestTemplate(_)) {
             return None;
         }
@@ -84,11 +83,12 @@ impl LoadPeriod {
         for period in self.periods_without_faults(history) {
             counts.add(&operations, period);
         }
-        // The configured rate counts only if clients were held up, and only its minimum: a ramp may aim to overload.
-        let were_held_up =
-            self.was_crowded_out || counts.waited * 2 > counts.length * u64::from(config.clients);
+        // Clients that lacked CPU time, or mostly waited for replies, sent less than intended. Their demand is then
+        // taken from the configured rate. If the rate varies, use the lowest, as its peak may be meant to overload.
+        let were_held_up = self.was_crowded_out
+            || counts.waited * 2 > counts.measured_time * u64::from(config.clients);
         let rate = config.rate.as_ref().filter(|_| were_held_up).map_or(0.0, Rate::lowest);
-        let length = Duration::from_nanos(counts.length);
+        let length = Duration::from_nanos(counts.measured_time);
         let scheduled = (rate * length.as_secs_f64()) as usize;
         let demand = counts.ended.max(scheduled.saturating_sub(counts.abandoned));
         let served = counts.ended - counts.failures.len();
@@ -100,12 +100,13 @@ impl LoadPeriod {
                 "only {served} of {demand} operations of {keyspace} succeeded in {length:.1?} without faults ({cause})"
             )
         };
-        if let Some(last) = counts.failures.last().filter(|_| served * 2 < counts.ended) {
-            let (node, error) = (last.node.as_deref(), last.error.as_deref());
+        if let Some(last_failure) = counts.failures.last().filter(|_| served * 2 < counts.ended) {
+            let (node, error) = (last_failure.node.as_deref(), last_failure.error.as_deref());
             let cause = format!("{}: {}", node.unwrap_or("a node"), error.unwrap_or("no reply"));
             return Some(Reason::LowLoad.because(detail(&cause)).into());
         }
         Some(if served as f64 * 2.0 >= demand as f64 * self.usable_share(length) {
+            // Stalls explain the shortfall. This kind of gap appears in the report, but does not change the verdict.
             Gap::scope(format!("the full load: {}", detail("the machine was busy")))
         } else if self.was_crowded_out {
             Reason::Starved.because(detail("the machine was busy")).into()
@@ -118,16 +119,19 @@ impl LoadPeriod {
     fn usable_share(&self, length: Duration) -> f64 {
         let share = (1.0 - self.stalls.stall_time.div_duration_f64(self.stalls.length))
             .max(USABLE_FRACTION_MIN);
-        if self.was_crowded_out { share * length.div_duration_f64(BURST).min(1.0) } else { share }
+        let short_period_factor = length.div_duration_f64(CPU_BURST).min(1.0);
+        if self.was_crowded_out { share * short_period_factor } else { share }
     }
 
     fn periods_without_faults(&self, history: &History) -> Vec<Range<u64>> {
         let (Range { start, end }, faults) = (self.period.clone(), history.faults());
+        // `asked` is when the harness began to inject a fault, and `begin` is when the fault became active.
         let first = faults.iter().filter_map(|fault| fault.asked.or(fault.begin)).min();
-        let Some(first) = first else { return vec![self.period.clone()] };
+        let Some(first_fault_at) = first else { return vec![self.period.clone()] };
         let injected = faults.iter().filter(|fault| fault.begin.is_some());
-        let healed = injected.map(|fault| fault.end.unwrap_or(end)).fold(first, u64::max);
-        vec![start..first, healed.max(end.saturating_sub(self.recovery.as_nanos() as u64))..end]
+        let healed = injected.map(|fault| fault.end.unwrap_or(end)).fold(first_fault_at, u64::max);
+        let available_at = end.saturating_sub(self.recovery.as_nanos() as u64);
+        vec![start..first_fault_at, healed.max(available_at)..end]
     }
 }
 
@@ -142,15 +146,15 @@ impl<'h> LoadCounts<'h> {
             || sent().filter(|op| op.ended.is_some_and(|at| at <= end) && !op.is_abandoned());
         let working: BTreeSet<_> =
             ended().filter(|op| op.is_ok()).map(|op| (&op.node, &op.f)).collect();
-        // Expected errors are no failures: a follower may reject all writes, and conflicting transactions abort.
-
+        // An error counts only if that kind of operation (`f`) has also succeeded on that node, because a follower may
+        // reject all writes. Aborted transactions do not count either, because conflicts cause them.
         let is_failure = |op: &&Operation| {
             !op.is_ok()
                 && working.contains(&(&op.node, &op.f))
                 && !(op.outcome == Outcome::Fail && (self.expects_errors || op.f == Function::Txn))
         };
 
-        self.length += end - first.began;
+        self.measured_time += end - first.began;
         self.waited +=
             sent().map(|op| op.ended.map_or(end, |at| at.min(end)) - op.began).sum::<u64>();
         self.ended += ended().count();

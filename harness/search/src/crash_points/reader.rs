@@ -1,6 +1,6 @@
-//! Reads back all data of a server that was restarted on a crash state (the files that a crash could leave). These are
-//! the *final reads*: `FinalReadRule` decides which to send and when to retry, as in a normal run, and `shell::execute`
-//! sends them through the `FinalReader` below. To *drain* a queue is to dequeue until it is empty.
+//! Reads back all data of a `Server`: a single node that was restarted on the files that a crash could have left. As at
+//! the end of a normal run, `FinalReadRule` decides which of these *final reads* to send and when to retry.
+//! `shell::execute` sends them through the `FinalReader` below. To *drain* a queue is to dequeue until it is empty.
 
 use std::time::Duration;
 
@@ -18,8 +18,11 @@ use workloads::Completion;
 use super::server::Server;
 use super::verification::CheckStopped;
 
+const NODE_COUNT: usize = 1;
+
 impl Server {
-    /// Runs the final reads of a check made of `steps`. Fails if a read never succeeds, or if a drain misses messages.
+    /// Runs the final reads. Fails if a read never succeeds, or if a drain misses messages. `steps` says what the
+    /// caller tests: recovery alone, for example, or also writes and a second restart.
     pub(super) async fn read_all(&mut self, steps: Steps) -> Result<()> {
         self.session.enter_final_reads();
         let plan = self.plan.clone();
@@ -32,7 +35,7 @@ impl Server {
         let result = shell::execute(&rule, &begin_note, self).await?;
         if let Some(MissingAnswer { function, key, error, .. }) = result.unanswered.first() {
             if result.has_undelivered {
-                // Discard the final reads, or checkers would report messages as lost that merely could not be read.
+                // The drain is incomplete. Discard the final reads, or checkers would report unread messages as lost.
                 self.session.leave_final_reads();
             }
             bail!(CheckStopped::TimedOut(format!("every `{function}` of {key} failed: {error}")));
@@ -41,12 +44,11 @@ impl Server {
         Ok(())
     }
 
-    /// Whether the history has a violation other than missing data, which a later read might still return.
+    /// Whether the history has a violation that retries cannot undo. Missing data may still appear, so it is ignored.
     fn has_permanent_violation(&self) -> Result<bool> {
         let history = self.session.history()?;
-        let clients = self.session.workloads.iter();
-        let mut checkers =
-            clients.flat_map(|client| client.workload.checkers(1, &Budget::default()));
+        let workloads = self.session.workloads.iter().map(|client| &client.workload);
+        let mut checkers = workloads.flat_map(|it| it.checkers(NODE_COUNT, &Budget::default()));
         Ok(checkers.any(|checker| {
             let finding = checker.check(&history);
             finding.verdict() == Verdict::Invalid && !checker.needs().is_missing_data(&finding)
@@ -79,7 +81,7 @@ impl FinalReader for Server {
         let [request] = requests else { unreachable!("one connection sends one round at a time") };
         let workload = self.session.workloads[request.workload_index].workload.clone();
         let operation_count = self.session.events.len() / 2; // An invocation and a completion each.
-        let next_drain_read = drain::follow_up_generator(&*workload, operation_count, 1);
+        let next_drain_read = drain::follow_up_generator(&*workload, operation_count, NODE_COUNT);
         let mut pending: Vec<_> = request.invocations.iter().rev().cloned().collect();
         while let Some(next) = pending.pop() {
             let completion = self.session.send(request.workload_index, &next, None).await?;

@@ -58,7 +58,7 @@ pub(crate) struct ScaleArguments {
 pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let policy = PolicyFile::read(&arguments.policy).map_err(Failure::usage)?;
     let log = arguments.log.clone().unwrap_or_else(|| policy.directory.join("decisions.jsonl"));
-    // Refuse a `--log` that names one of the input files, or an existing file that is not a log of decisions.
+    // Refuse a `--log` that would damage the policy, a credentials file, or any existing file but a log of decisions.
     let guard = OutputGuard::new(arguments.access.files().chain([&arguments.policy]));
     let is_log = || is_decision_log(&log);
     guard.check_overwrite("--log", &log, "a log of decisions", is_log).map_err(Failure::usage)?;

@@ -90,8 +90,8 @@ fn send_request(arguments: &CtlArguments) -> Result<ControlAnswer, Failure> {
 }
 
 fn node_names(client: &ControlClient) -> Result<Vec<String>, Failure> {
-    let attachment = client.receive_attachment(&client.send(&ControlRequest::Attach)?)?;
-    Ok(attachment.nodes.into_iter().map(|(name, _)| name).collect())
+    let connection_info = client.receive_attachment(&client.send(&ControlRequest::Attach)?)?;
+    Ok(connection_info.nodes.into_iter().map(|(name, _)| name).collect())
 }
 
 /// Runs `work` while another thread shows the elapsed time. That thread ends when `work` returns and drops the sender.

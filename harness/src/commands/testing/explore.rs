@@ -93,7 +93,7 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
 fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(arguments.bug.is_some())?;
     let (dir, _lock, mut state) = open_exploration(arguments, reporter)?;
-    // Record which part of the exploration this process runs, for `schism merge`.
+    // Record which shard and which runs this process executes, so that `schism merge` can combine the shards.
     let shard_record = state.begin_invocation(arguments.execution.seeds);
     reporter.recorder.set_exploration(shard_record).map_err(Failure::harness)?;
     let report_path = dir.join("report.html");
@@ -108,7 +108,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
     };
     let (name, seed) = (&state.results.name, state.results.seed);
     print_error(&format!("explore {name}\nseed    {seed}\npage    {}", report_path.display()));
-    let outcome = explorer.execute(&mut state, draw_suite);
+    let outcome = explorer.execute(&mut state, draw_suite); // `draw_suite` generates a random suite.
     let results = state.results;
     results.cases(&explorer.directory).into_iter().for_each(|case| reporter.add(case));
     print_text(&format!(
@@ -139,21 +139,21 @@ fn open_exploration(
     arguments: &ExploreArguments,
     reporter: &mut Reporter,
 ) -> Result<(PathBuf, File, ExplorationState), Failure> {
-    let lock = |dir: &Path| lock(dir).map_err(Failure::usage);
+    let lock_dir = |dir: &Path| lock(dir).map_err(Failure::usage);
     match (&arguments.resume, arguments.shard) {
         (Some(_), None) if arguments.runs != Path::new(DEFAULT_RUNS) => {
             bail_usage!("--resume goes on in its directory, so --runs needs --shard")
         }
         (Some(path), None) => {
             let dir = locate(path).map_err(Failure::usage)?;
-            let (lock, state) = (lock(&dir)?, load_state(&dir)?);
+            let (lock, state) = (lock_dir(&dir)?, load_state(&dir)?);
             reporter.write_results_to(&dir).map(|()| (dir, lock, state))
         }
         // A shard continues the exploration in `base`, but in a new directory.
         (Some(base), Some(shard)) => {
             let base = locate(base).map_err(Failure::usage)?;
             let (state, dir) = (load_state(&base)?, reporter.create_output_dir(&arguments.runs)?);
-            let lock = lock(&dir)?;
+            let lock = lock_dir(&dir)?;
             let state = state.into_shard(shard, &base, &dir).map_err(Failure::usage)?;
             Ok((dir, lock, state))
         }
@@ -163,7 +163,7 @@ fn open_exploration(
         (None, shard) => {
             let space = search_space(arguments)?;
             let dir = reporter.create_output_dir(&arguments.runs)?;
-            let lock = lock(&dir)?;
+            let lock = lock_dir(&dir)?;
             Ok((dir, lock, ExplorationState::new(space, seed_or_random(arguments.seed)?, shard)))
         }
     }

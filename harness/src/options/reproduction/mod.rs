@@ -1,6 +1,6 @@
-//! A `RecordedRun` is the input of the commands `replay`, `report`, `check`, `shrink` and `bundle`. It is a saved plan,
-//! a *crash state* (the files that a simulated crash left), or a QEMU recording. It is read from a file, a directory,
-//! or a *bundle*, which is an archive from `schism bundle`, packed or unpacked.
+//! A `RecordedRun` is the input of the commands `replay`, `report`, `check`, `shrink` and `bundle`. It is a saved
+//! *plan* (a suite with all random choices made), a *crash state* (the files that a simulated crash left), or a QEMU
+//! recording. It is read from a file, a directory, or a *bundle*: an archive from `schism bundle`, packed or unpacked.
 
 mod files;
 mod open;
@@ -84,7 +84,7 @@ impl RecordedRun {
         read_plan(file.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(&file))
     }
 
-    /// Returns the plan for checking the history. If that fails, retries in the directory where the run was started.
+    /// Returns the plan. If parsing fails, retries where the run was started, as its relative paths may exist there.
     pub(crate) fn load_plan_for_check(&self) -> Result<Plan, Failure> {
         self.plan().or_else(|failure| {
             let original = results::events::working_directory(&self.path);
@@ -117,7 +117,8 @@ impl RecordedRun {
         let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
         let mut case = reporter.new_case(&suite, &self.bundle_name()?, verdict);
         case.explain_findings(findings);
-        reporter.keep_for_snapshot(findings, None, false);
+        let (known_failures, is_incomplete) = (None, false);
+        reporter.keep_for_snapshot(findings, known_failures, is_incomplete);
         case.repeat = self.replay_command();
         reporter.add(case);
         Ok(verdict)
@@ -152,8 +153,8 @@ impl RecordedRun {
         }
     }
 
-    /// Returns the working directory for a replay: the bundle's root, or the directory in which a crash state was made,
-    /// unless the state was moved. `None` means the current directory.
+    /// Returns the working directory for a replay, or `None` for the current one. A bundle is replayed in its root. A
+    /// crash state that is still in its original place is replayed in the directory in which it was made.
     pub(crate) fn working_directory(&self) -> Option<&Path> {
         match (&self.bundle, &self.kind) {
             (None, RecordedRunKind::CrashState(Some(state)))

@@ -16,7 +16,7 @@ pub const NOT_RUNNING: &str = "not running";
 /// The measurements of a fault. The default has none, and shows no effect.
 #[derive(Debug, Default)]
 pub struct Evidence {
-    notes: Note,
+    notes: Note, // The measurements, as JSON values by name.
     is_effective: bool,
 }
 
@@ -53,7 +53,7 @@ impl Evidence {
         self.notes.insert(name.to_owned(), single.map_or_else(|| json!(by_node), |it| json!(it)));
     }
 
-    /// Adds a sentence to the report's list of what was not checked.
+    /// Adds a sentence to the report's list of things that the run could not check, unless it is already listed.
     pub fn note_unchecked(&mut self, sentence: &str) {
         let list =
             self.notes.entry(FaultWindow::NOT_CHECKED.to_owned()).or_insert_with(|| json!([]));

@@ -1,6 +1,6 @@
-//! Executes a *round*: one pass through the steps of a scenario, which is a script that starts and stops faults. A
-//! round first *binds* selectors such as `leader` to nodes. A `start` step then chooses the details of its injections
-//! (*acts*) with the round's seed, and passes them to the scheduler.
+//! Executes a *round*: one pass through the steps of a scenario, which is a script that starts and stops faults. Steps
+//! name nodes by selectors such as `leader`, which the round first resolves (*binds*) to nodes. A `start` step then
+//! makes its random choices (*draws* its faults) from the round's seed, and passes the faults to the scheduler.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub(super) enum RoundState {
     Abandoned(String),
 }
 
-/// A step that is impossible with the nodes of this round. It ends the round, and not the run.
+/// The error of a step that is impossible with the nodes of this round. It ends the round, but the run continues.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(super) struct ImpossibleStep(pub(super) String);
@@ -46,11 +46,11 @@ impl From<ValidationError> for ImpossibleStep {
 pub(super) struct ScenarioRound {
     /// The index of the scenario among the suite's faults.
     entry: usize,
-    number: usize,
+    round_number: usize,
     pub(super) scenario: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
     shuffled_nodes: Vec<String>,
-    /// The nodes that selectors stand for. `bindings.order` is empty until `try_bind` has succeeded.
+    /// The nodes that selectors stand for. They pick from `bindings.order`, which is empty until `try_bind` succeeds.
     pub(super) bindings: NodeBindings,
     leader_query: LeaderQuery,
     step_index: usize,
@@ -74,15 +74,16 @@ pub(super) struct StepFault {
 }
 
 impl ScenarioRound {
-    pub(super) fn new(entry: usize, act: Arc<ScenarioAct>, number: usize) -> ScenarioRound {
-        let mut rng = Seed(act.seed).stream(&format!("round/{}", act.round.unwrap_or(number)));
+    pub(super) fn new(entry: usize, scenario: Arc<ScenarioAct>, round_number: usize) -> Self {
+        let seed_round = scenario.round.unwrap_or(round_number); // A scenario can repeat one round's random choices.
+        let mut rng = Seed(scenario.seed).stream(&format!("round/{seed_round}"));
         let (bindings, leader_query, listener, faults, stopped_faults) = Default::default();
         let (step_started_at, sleep_fraction) = (Instant::now(), rng.random());
         ScenarioRound {
-            shuffled_nodes: shuffled(&act.nodes, &mut rng),
+            shuffled_nodes: shuffled(&scenario.nodes, &mut rng),
             entry,
-            number,
-            scenario: act,
+            round_number,
+            scenario,
             rng,
             bindings,
             leader_query,
@@ -104,8 +105,8 @@ impl ScenarioRound {
         let scenario = self.scenario.clone();
         while let Some(step) = scenario.steps.get(self.step_index) {
             match self.take_step(step, cx).await {
-                Ok(true) => self.next_step(),
-                Ok(false) => return Ok(RoundState::Waiting),
+                Ok(is_step_done) if is_step_done => self.next_step(),
+                Ok(_) => return Ok(RoundState::Waiting),
                 Err(error) => {
                     let why: ImpossibleStep = error.downcast()?;
                     let position = self.describe_progress(cx.scheduler);
@@ -127,8 +128,8 @@ impl ScenarioRound {
         &mut Arc::make_mut(&mut self.scenario).steps
     }
 
-    /// Heals the remaining faults, the latest first, and resumes all clients. A fault that ends early is marked as
-    /// optional, because it may not have had time to take effect.
+    /// Heals the remaining faults, the latest first, and resumes all clients. A fault that ends early may not have had
+    /// time to take effect. It is marked as optional, so that the checker does not require evidence of an effect.
     pub(super) async fn heal(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         let is_cut_short = self.step_index < self.scenario.steps.len();
         while let Some(fault) = self.faults.pop() {
@@ -339,7 +340,7 @@ impl ScenarioRound {
         }
         for TimedAct { after, lasting, act } in acts {
             let fault = cx.scheduler.next_fault_number(cx.cluster);
-            cx.scheduler.annotate(fault, scenario::ROUND_KEY, self.number);
+            cx.scheduler.annotate(fault, scenario::ROUND_KEY, self.round_number);
             cx.scheduler.annotate(fault, FaultWindow::STEP, self.step_index);
             let lasting = if source.has_duration { lasting } else { Duration::MAX / 2 };
             // In a live session, logs and reports use the label by which `schism ctl` knows the fault.

@@ -1,8 +1,9 @@
-//! Checks that each node group has exactly one leader in its *connected majority*: nodes that can reach each other.
+//! Checks that each node group, such as a shard, has one leader whenever a majority of its nodes can reach each other.
 //!
-//! If the last known roles show no leader or several, an [`UnsettledPeriod`] begins, and the nodes are polled until
-//! exactly one leads. A period longer than the suite's `must-elect-within` (the *deadline*) is a violation. Without a
-//! deadline, several leaders only make the verdict Unknown (a *gap*), because some systems have them by design.
+//! If that majority seems to have no leader or several, an [`UnsettledPeriod`] begins, and the nodes are polled until
+//! exactly one leads. A period longer than the suite's `must-elect-within` (the *deadline*) is a violation. A suite
+//! without a deadline may test a system that has several leaders by design. There, several leaders are recorded only as
+//! a *gap*: a reason why the verdict is Unknown.
 
 mod majority;
 mod suspicion;
@@ -22,8 +23,8 @@ use crate::history::recorder::Recorder;
 use crate::millis;
 use crate::nemesis::FaultScheduler;
 
-/// A run waits for an election for at most this multiple of the deadline. It must wait longer than the deadline,
-/// because *stalls*, in which this machine is too busy to run the nodes, do not count against it.
+/// A run waits for an election for at most this multiple of the deadline. While this machine is too busy to run the
+/// nodes (a *stall*), the deadline's clock stops, so the deadline may expire later in real time.
 const DEADLINE_MULTIPLE_MAX: u32 = 4;
 
 pub(crate) struct ElectionWatch {
@@ -90,11 +91,11 @@ impl ElectionWatch {
 
     /// Whether the end of the run, which is already delayed by `waited`, must keep waiting for a single leader.
     pub(crate) fn should_await_leader(&self, waited: Duration) -> bool {
-        // Wait for twice the limit, because machine stalls do not count towards the duration of concurrent leaders.
-        let awaits_demotion = self.deadline.is_none()
+        // Give concurrent leaders time to step down. The timeout is doubled because its clock stops during stalls.
+        let awaits_step_down = self.deadline.is_none()
             && !self.has_missed_deadline
             && waited < self.multiple_leaders_timeout * 2;
-        self.is_pending() && (awaits_demotion || self.has_time_left(waited))
+        self.is_pending() && (awaits_step_down || self.has_time_left(waited))
     }
 
     /// Whether a step of the run that is already delayed by `waited` may keep waiting for an election.

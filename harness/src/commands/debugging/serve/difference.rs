@@ -23,10 +23,10 @@ pub(super) fn comparison_page(
     let [before, after] = runs.map(|run| suite_settings(root, run));
     let settings = before.zip(after).map(|(before, after)| changed_settings(&before, &after));
     let (headline, properties, figures) = match compare_runs(root, runs) {
-        Ok(compared) => {
-            let headline = changed_properties(&compared).unwrap_or_else(|| summary(&compared));
-            let properties = compared.properties.iter().map(property_row).collect();
-            (headline, properties, compared.metrics.iter().map(metric_row).collect())
+        Ok(comparison) => {
+            let headline = changed_properties(&comparison).unwrap_or_else(|| summary(&comparison));
+            let properties = comparison.properties.iter().map(property_row).collect();
+            (headline, properties, comparison.metrics.iter().map(metric_row).collect())
         }
         Err(error) => {
             (format!("Properties and figures were not compared: {error:#}."), vec![], vec![])
@@ -48,8 +48,10 @@ fn compare_runs(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison
 /// Returns a headline that names the properties that only one run violated. The summary of `schism compare` would omit
 /// them, because a difference between two single runs is never statistically significant.
 fn changed_properties(comparison: &Comparison) -> Option<String> {
-    let has_changed =
-        |change: &&PropertyChange| (change.violating_runs[0] > 0) != (change.violating_runs[1] > 0);
+    let has_changed = |change: &&PropertyChange| {
+        let [before, after] = change.violating_runs;
+        (before > 0) != (after > 0)
+    };
     let changed = comparison.properties.iter().filter(has_changed);
     let names = itertools::join(changed.map(|change| change.name.as_str()), ", ");
     (!names.is_empty()).then_some(format!(
@@ -65,7 +67,8 @@ fn property_row(change: &PropertyChange) -> [String; 3] {
 
 fn metric_row(change: &MetricChange) -> [String; 4] {
     let [name, before, after] = metric_cells(change);
-    [name, before, after, format!("{:.2}", change.medians[1] / change.medians[0])]
+    let [median_before, median_after] = change.medians;
+    [name, before, after, format!("{:.2}", median_after / median_before)]
 }
 
 /// Returns the values in the suite of `run` by their paths, such as `cluster.nodes`.

@@ -96,13 +96,11 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
 }
 
 struct PreparedBenchmark {
-    /// The contents of the benchmark file.
-    text: String,
+    text: String, // The contents of the benchmark file.
     benchmark: Benchmark,
     plan: Plan,
     info: RunInfo,
-    /// The servers at `--address`.
-    addresses: Vec<SocketAddr>,
+    addresses: Vec<SocketAddr>, // The servers at `--address`.
 }
 
 fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
@@ -114,6 +112,7 @@ fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
         Benchmark::parse(&arguments.suite, &text, &options).map_err(Failure::usage)?;
     benchmark.suite.waive.extend_from_slice(&arguments.waive.waivers);
     let percentiles = benchmark.thresholds.iter().filter_map(Threshold::percentile);
+    // Fail now if the rates yield too few samples for these percentiles, because the benchmark could never pass.
     ensure_gaps_waived(benchmark.sample_shortfall(percentiles), &benchmark.suite.waive)?;
     let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = benchmark.plan(seed_or_random(arguments.seed)?).map_err(Failure::usage)?;
@@ -129,11 +128,12 @@ fn measure(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let PreparedBenchmark { benchmark, plan, mut info, addresses, .. } = prepared;
-    let origin = tokio::time::Instant::now();
+    let started_at = tokio::time::Instant::now();
     let directory = reporter.create_run_dir(&arguments.runs, &info.suite, plan.seed)?;
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
     let _mask_logs_on_drop = MaskSecretsOnDrop(directory.path(), &Terminal);
     let omitted = omissions(&benchmark);
+    // If only the primary accepts writes and the benchmark writes anything, clients must not use its replicas.
     let avoids_replicas = benchmark.client_protocol.needs_primary()
         && (!arguments.skip_load || benchmark.has_writes());
     let (step_sender, received_steps) = mpsc::channel();
@@ -141,7 +141,7 @@ fn measure(
         benchmark,
         skip_load: arguments.skip_load,
         seed: Seed(plan.seed),
-        latency_log_start: origin,
+        latency_log_start: started_at,
         show_progress: print_error,
         finished_steps: step_sender,
     };

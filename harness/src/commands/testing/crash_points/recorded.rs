@@ -15,7 +15,7 @@ use crate::output::{
 };
 
 /// Searches with each seed, and returns the exit code. Returns `None` if the subject does not work on a copy of its
-/// files, so that the caller must test it by really killing it (*live runs*).
+/// files. The caller must then test it by really killing it, which the crate `crash` calls *live runs*.
 pub(super) fn search(
     arguments: &CrashPointsArguments,
     executor: &Executor,
@@ -26,30 +26,30 @@ pub(super) fn search(
     let (seeds, output_dir) = (arguments.execution.seeds(), options.directory.clone());
     let seed_count: u32 = seeds.count().try_into().unwrap_or(u32::MAX);
     let time_per_seed = arguments.execution.time_limit.map(|total| total / seed_count);
-    let run = || {
+    let search_seeds = || {
         let search = Search::new(options, executor)?;
         for seed in seeds.iter() {
             let was_stopped = executor.is_stopped();
             search.run(&subject_for_seed(seed)?, seed, time_per_seed)?;
-            // The first violation ends the search, unless `--snapshot` needs the findings of all seeds.
+            // Stop at the first violation, unless `--snapshot` must compare the findings of all seeds with saved ones.
             if was_stopped || search.has_violation() && !arguments.snapshot.is_given() {
                 break;
             }
         }
         search.finish()
     };
-    let report = match run() {
+    let report = match search_seeds() {
         Err(error) if error.is::<crash::NeedsLiveRuns>() => {
             print_error(&format!("note: {error}"));
             return Ok(None);
         }
         result => result.map_err(classify_error)?,
     };
-    let unexpected = [report.unlisted()]; // The violations that are not among the `known-failures`.
+    let unexpected = [report.unlisted()]; // The violations that are not in the suite's `known-failures`.
     reporter.keep_for_snapshot(&unexpected, report.known().as_ref(), report.is_incomplete());
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
-    let page = output_dir.join("report.html");
-    print_with_report_path(&format!("\n{}", report.text(style())), &page)?;
+    let report_path = output_dir.join("report.html");
+    print_with_report_path(&format!("\n{}", report.text(style())), &report_path)?;
     match (report.conclusion(), executor.stopped()) {
         (Verdict::Valid | Verdict::Unknown, Some((Cancelled::Signal, _))) => {
             Err(Failure::harness(Cancelled::Signal))

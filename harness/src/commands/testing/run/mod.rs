@@ -1,5 +1,5 @@
 //! `schism run` and `demo`: run a suite (a YAML test definition), and check its history. One suite with one seed runs
-//! in this process. Several suites or seeds, or any option for batches or results, make a batch of child processes.
+//! in this process. Anything more becomes a *batch*, in which each run is a child process.
 //!
 //! Arguments are validated first, so a usage error is reported even where network namespaces cannot be created.
 
@@ -91,19 +91,20 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     let plan = Plan::resolve(arguments.load_suite(source)?, seed_or_random(arguments.seed)?);
     let seed = plan.seed;
     let (command, runs) = (program_name(), runs_flag(&arguments.runs));
-    let (network_mode, checkers) =
+    let (mode_flag, check_flags) =
         (arguments.network_mode.as_argument(), arguments.checkers.flags());
     let control = if arguments.is_control { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
     let record = if arguments.record { " --record" } else { "" };
     let suite = shell_word(source) + &arguments.variables.flags() + &arguments.waive.flags();
     let repro_command = format!(
-        "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{network_mode}{checkers}"
+        "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{mode_flag}{check_flags}"
     );
     let directory = create_run_dir(&plan, &arguments.runs, reporter)?;
-    let RunOptions { network_mode: mode, record: records_vm, checkers: checking, .. } = *arguments;
-    let result = execute_run(&plan, &directory, mode, records_vm, &repro_command, checking);
+    let RunOptions { network_mode, record: records_vm, checkers, .. } = *arguments;
+    let result = execute_run(&plan, &directory, network_mode, records_vm, &repro_command, checkers);
     let status = reporter.add_run(directory.path(), source);
+    // The status can override the verdict's exit code, for example if the suite lists all its failures as known.
     result.map(|code| adjust_exit_code(code, status))
 }
 
