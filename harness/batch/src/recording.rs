@@ -26,7 +26,7 @@ impl vm::Console for GuestConsole<'_> {
     }
 
     fn status(&self, log_interval: Duration, text: &str) {
-        status_line::update(log_interval, || printable::for_log(text, false));
+        status_line::update(log_interval, || printable::for_log(text, /* colours */ false));
     }
 
     fn signal_count(&self) -> u8 {
@@ -76,12 +76,12 @@ fn run_guest(
         error: Some(format_error_chain(&error)),
         ..RunEnd::default()
     });
-    // Checker commands (the user's own checker programs) run only in the guest. `None` would make the host run them.
+    // The user's checker programs must run only in the guest. The host would run them if their findings were `None`.
     outcome.command_findings.get_or_insert_default();
     outcome
 }
 
-/// Runs the cluster and the plan's checker commands, inside the guest.
+/// Runs the cluster and the user's checker programs (*checker commands*), inside the guest.
 pub fn run_in_guest(
     plan: &Plan,
     directory: &RunDirectory,
@@ -90,8 +90,9 @@ pub fn run_in_guest(
     let mode_label = format!("{} in QEMU", network_mode.enter()?.network_mode);
     let mut outcome =
         run_cluster(plan, directory, mode_label, &ProgressDisplay::new(plan.faults.len()), None);
-    // Checker commands may read files that exist only in the guest. `origin` is `None` if there is no history.
-    if outcome.origin.is_some() && !checking::checker_commands(plan).is_empty() {
+    // The user's checker programs may read files that exist only in the guest, so they run here. They need a history.
+    let has_history = outcome.origin.is_some();
+    if has_history && !checking::checker_commands(plan).is_empty() {
         let history = checking::read_history(&directory.history())?;
         outcome.command_findings =
             Some(checking::run_checker_commands(plan, &history, &directory.history()));

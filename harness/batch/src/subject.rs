@@ -1,7 +1,7 @@
 //! Describes what `schism bisect` and `schism compare` run: a suite, plan or benchmark, and a build of its server.
 //!
-//! To select a build of an external server, this module copies the file and sets `cluster.target.program` in the copy.
-//! The bundled store is part of schism, so a build of it is another `schism` binary, which performs the whole run.
+//! To select a build of an external server, this module copies the suite, plan or benchmark file, and sets
+//! `cluster.target.program` in the copy. A build of the bundled store is another `schism` binary, which does the run.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ pub struct RunSubject {
     options: Vec<OsString>,
 }
 
-/// The parsed content of a subject's file.
+/// The parsed content of the file to run.
 #[derive(Clone)]
 pub enum SubjectFile {
     /// A suite. Each seed turns it into a different plan.
@@ -44,13 +44,13 @@ impl RunSubject {
         RunSubject { source: source.into(), document, program: None, options: Vec::new() }
     }
 
-    /// Returns this subject with further command-line `options` for each run.
+    /// Returns this subject with `options` as the extra command-line arguments of each run.
     #[must_use]
     pub fn with_options(self, options: Vec<OsString>) -> RunSubject {
         RunSubject { options, ..self }
     }
 
-    /// Returns its suite, or the cluster and the faults of a benchmark.
+    /// Returns the suite that the file contains.
     pub fn suite(&self) -> &Suite {
         let (SubjectFile::Suite(suite)
         | SubjectFile::Plan(Plan { suite, .. })
@@ -76,7 +76,7 @@ impl RunSubject {
         if suite.cluster.target().info.is_schism_subcommand {
             return Ok(RunSubject { program: Some(build.to_owned()), ..self.clone() });
         }
-        // A bare file name would be looked up in `PATH`, where another build may be.
+        // Make a local path absolute. A bare file name would be looked up in `PATH`, which may hold another build.
         let is_local = suite.cluster.hosts.is_empty() && build.is_file();
         let build = if is_local { std::path::absolute(build)? } else { build.to_owned() };
         let program = Some(build.to_str().context("the path of a build must be UTF-8")?.to_owned());

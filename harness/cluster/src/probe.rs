@@ -45,7 +45,7 @@ impl NodeProbe {
         }
     }
 
-    /// Fails unless the command that runs after each start (`after-start`) has succeeded, and the ready check passes.
+    /// Fails unless the node is ready. If the target has an `after-start` command, that must have succeeded too.
     pub async fn check_ready(&self, timeout: Duration) -> Result<()> {
         self.after_start.ensure_succeeded()?;
         self.run_ready_check(timeout).await
@@ -134,7 +134,7 @@ impl NodeProbe {
         self.node.timeouts.connect.unwrap_or(Duration::from_secs(1))
     }
 
-    /// Cancels `query` if the target ignores `timeout`. The limit is enough for one subprocess and four requests.
+    /// Cancels `query` if the target ignores `timeout`. A query may take one subprocess and four requests at most.
     async fn with_timeout<T>(
         &self,
         timeout: Duration,

@@ -1,8 +1,8 @@
 //! The `corruption` fault: flips a bit in one of a node's files or truncates it, while the node is down.
 //!
 //! The node is restarted on the corrupted file. It may react in any way, but must not return values that were never
-//! written. When the fault ends, its disk is erased. As with the `wipe` fault, no other disk is lost until the node has
-//! fetched its data again from the other replicas.
+//! written. When the fault ends, the node's disk is erased. The scheduler then lets no fault erase another disk until
+//! this node has fetched its data again from the other replicas.
 //!
 //! Truncation is opt-in, because a node mistakes it for a torn last write, and so silently loses acknowledged writes.
 
@@ -96,8 +96,9 @@ impl Nemesis for Corruption {
             let CorruptionAct { node, files, mode } = &self.act;
             let pattern =
                 if files.contains(['*', '?']) { files.clone() } else { format!("{files}*") };
+            let is_kept = false; // The node does not keep the corrupted file, because `heal` erases its disk.
             let change =
-                cx.cluster.disk(node)?.corrupt(cx.fault, pattern, (*mode).into(), false)?;
+                cx.cluster.disk(node)?.corrupt(cx.fault, pattern, (*mode).into(), is_kept)?;
             self.is_corrupted = change.is_some();
             cx.evidence.set_effective(self.is_corrupted);
             if !self.is_corrupted {

@@ -39,7 +39,7 @@ impl PortPartitionSpec {
     }
 }
 
-/// One planned injection (an *act*): the port, and the directed links (Jepsen's grudge) on which it is blocked.
+/// One planned injection (an *act*): the port, and the directed links between nodes (a `Grudge`) to block it on.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PortPartitionAct {
@@ -49,7 +49,7 @@ pub struct PortPartitionAct {
 
 impl_affected!(PortPartitionAct.links);
 
-/// The `port-partition` fault: blocks one port on some links.
+/// The `port-partition` fault. As a `Fault` it plans acts, and as a `Nemesis` it injects and heals one of them.
 pub struct PortPartition(PortPartitionAct);
 
 impl Fault for PortPartition {
@@ -109,7 +109,7 @@ impl Nemesis for PortPartition {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let PortPartitionAct { links, port } = &self.0;
         let dropped = cx.cluster.links().unblock_port(cx.fault, links)?;
-        record_dropped_packets(links, &DroppedPackets::new(), &dropped, cx.evidence);
+        record_dropped_packets(links, &DroppedPackets::new(), &dropped, cx.evidence); // Counted from zero.
         if !cx.evidence.shows_effect() {
             let why = format!("the nodes sent each other nothing on port {port}");
             cx.evidence.note(FaultWindow::REASON, why);

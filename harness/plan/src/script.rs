@@ -41,7 +41,7 @@ pub struct ScriptLine {
     pub abandon: bool,
 }
 
-/// A generator that replays a script. Worker number `copy * clients + client` runs one client of one copy.
+/// A generator that replays a script. Each client of each copy has one worker, numbered `copy * clients + client`.
 #[derive(Debug)]
 pub struct Script {
     /// The operations that each worker has yet to send.
@@ -57,7 +57,7 @@ impl Script {
             return None;
         }
         let (clients, copies) = (plan.clients.len(), plan.copies as usize);
-        let mut lines = vec![VecDeque::new(); clients * copies];
+        let mut queues = vec![VecDeque::new(); clients * copies];
         let workloads: Vec<_> =
             plan.suite.workloads.iter().map(|entry| entry.workload.build()).collect();
         for copy in 0..copies {
@@ -65,13 +65,12 @@ impl Script {
                 let key = if copy == 0 { key.clone() } else { format!("{key}.{copy}") };
                 let invocation = Invocation { f: f.clone(), key, value: value.clone() };
                 let workload = &workloads[plan.clients[*client as usize].workload];
-                lines[copy * clients + *client as usize].push_back(workload.restore(invocation));
+                // `restore` undoes what parsing changed in the operation, such as maps that became lists of pairs.
+                queues[copy * clients + *client as usize].push_back(workload.restore(invocation));
             }
         }
-        Some(Script {
-            pending_by_worker: lines,
-            ended: (0..copies).map(|_| Arc::default()).collect(),
-        })
+        let ended = (0..copies).map(|_| Arc::default()).collect();
+        Some(Script { pending_by_worker: queues, ended })
     }
 
     /// Returns the counter of ended operations of the copy to which `worker` belongs.
@@ -87,8 +86,10 @@ impl Generator for Script {
     }
 
     fn observe(&mut self, event: &Event) {
-        if let (Process::Client(process), false) = (&event.process, event.kind == Kind::Invoke) {
-            // As in Jepsen, a worker's process number grows by the number of workers after an indefinite result.
+        if let Process::Client(process) = &event.process
+            && event.kind != Kind::Invoke
+        {
+            // As in Jepsen, a worker's process number modulo the number of workers is always the worker's own number.
             self.ended(process % self.pending_by_worker.len() as u32).fetch_add(1, Relaxed);
         }
     }

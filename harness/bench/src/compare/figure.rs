@@ -66,9 +66,9 @@ pub(super) fn run_metrics(
     let mut metrics = BTreeMap::new();
     let seconds = working_seconds(summary);
     for (workload, results) in &summary.workloads {
-        let functions = || results.functions.iter().filter(|(name, _)| *name != FINAL_READ);
+        let operation_kinds = || results.functions.iter().filter(|(name, _)| *name != FINAL_READ);
         let mut counts = Counts::default();
-        functions().for_each(|(_, function)| counts += function.operations);
+        operation_kinds().for_each(|(_, stats)| counts += stats.operations);
         // If the workload sends on a schedule, `load.due` operations were scheduled and `load.sent` of them were sent.
         let attempted =
             (counts.total() + results.load.map_or(0, |load| load.due - load.sent)).max(1);
@@ -78,11 +78,12 @@ pub(super) fn run_metrics(
         };
         add(workload, Statistic::Throughput, ok / seconds);
         add(workload, Statistic::SuccessRate, ok * 100.0 / attempted as f64);
-        // If over 1 % were sent late, use the service time, which counts from the actual and not the scheduled send.
+        // Latency counts from the scheduled send, so it includes the load generator's delays. Service time counts from
+        // the actual send. To remove the delays, use the service time if over 1 % of the operations were sent late.
         let uses_service_time = delays == GeneratorDelay::Removed
             && results.load.is_some_and(|load| load.late * 100 > load.due);
-        for (name, function) in functions() {
-            let latency = function.service_us.filter(|_| uses_service_time).or(function.latency_us);
+        for (name, stats) in operation_kinds() {
+            let latency = stats.service_us.filter(|_| uses_service_time).or(stats.latency_us);
             for (statistic, value) in percentiles(latency) {
                 add(&format!("{workload}.{name}"), statistic, value as f64);
             }
@@ -103,8 +104,7 @@ pub(super) fn bench_metrics(
     let mut metrics = BTreeMap::new();
     let mut add =
         |subject, statistic, value| metrics.insert(ComparedMetric { subject, statistic }, value);
-    // Report the highest rate only if some step overloaded the server. Otherwise it is just the rate that was asked
-    // for.
+    // If the server kept up in every step, the highest rate is only the requested one, so it is not reported.
     if !steps.iter().all(Step::is_sustained) {
         let highest = Step::sustained(steps).map(throughput).fold(COUNT_FLOOR, f64::max);
         add("highest sustained".to_owned(), Statistic::Throughput, highest);
@@ -117,12 +117,12 @@ pub(super) fn bench_metrics(
         add(step.name(), Statistic::SuccessRate, success_rate);
         for (kind, latency) in &step.operations {
             for (statistic, percentile) in latencies {
-                let Some(us) = latency.at(percentile) else { continue };
+                let Some(micros) = latency.at(percentile) else { continue };
                 let kept_fraction = match delays {
                     GeneratorDelay::Included => 1.0,
                     GeneratorDelay::Removed => step.undelayed_share(percentile),
                 };
-                add(format!("{} {kind}", step.name()), statistic, us as f64 * kept_fraction);
+                add(format!("{} {kind}", step.name()), statistic, micros as f64 * kept_fraction);
             }
         }
     }

@@ -1,8 +1,8 @@
 //! Estimates the ratio of two series of measurements, with a confidence interval.
 //!
-//! The t-test uses logarithms, because noise is proportional to the value. If the runs of the two *sides* (before and
-//! after) alternated, each pair ran under similar machine load, and a paired test is used. Otherwise Welch's test is
-//! used, which needs more runs to show a difference. Source: Welch, "The Generalization of Student's Problem", 1947.
+//! The interval comes from a t-test on the logarithms, because noise is proportional to the value. If the runs of the
+//! two *sides* (before and after) alternated, each pair ran under similar load, so the test is paired. Otherwise it is
+//! Welch's test, which needs more runs. Source: Welch, "The Generalization of Student's Problem", 1947.
 
 use statrs::distribution::{ContinuousCDF, StudentsT};
 
@@ -24,10 +24,10 @@ pub struct Ratio {
     pub high: f64,
 }
 
-/// The statistics of a sample of logarithms. `variance` is that of the mean: the square of the standard error.
+/// The statistics of a sample of logarithms. `variance_of_mean` is the square of the standard error.
 struct Moments {
     mean: f64,
-    variance: f64,
+    variance_of_mean: f64,
     count: f64,
 }
 
@@ -38,9 +38,9 @@ impl Ratio {
     pub fn from_paired(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
         assert_eq!(before.len(), after.len(), "paired sides must have the same number of runs");
         let differences = before.iter().zip(after).map(|(before, after)| (after / before).ln());
-        let Moments { mean, variance, count } =
+        let Moments { mean, variance_of_mean, count } =
             Moments::from_samples(&differences.collect::<Vec<_>>())?;
-        Some(Ratio::from_log_mean(mean, variance.sqrt(), count - 1.0, confidence))
+        Some(Ratio::from_log_mean(mean, variance_of_mean.sqrt(), count - 1.0, confidence))
     }
 
     /// Returns the ratio of two sides that were measured independently. `None` with fewer than three runs on a side.
@@ -50,8 +50,8 @@ impl Ratio {
         let logarithms = |side: &[f64]| side.iter().map(|value| value.ln()).collect::<Vec<f64>>();
         let before = Moments::from_samples(&logarithms(before))?;
         let after = Moments::from_samples(&logarithms(after))?;
-        let variance = before.variance + after.variance;
-        let welch_term = |side: &Moments| side.variance.powi(2) / (side.count - 1.0);
+        let variance = before.variance_of_mean + after.variance_of_mean;
+        let welch_term = |side: &Moments| side.variance_of_mean.powi(2) / (side.count - 1.0);
         let degrees = variance.powi(2) / (welch_term(&before) + welch_term(&after));
         // If neither side varies, the formula for the degrees of freedom gives 0 / 0, so fall back to 1.
         let degrees = if degrees.is_finite() { degrees } else { 1.0 };
@@ -88,7 +88,7 @@ impl Moments {
         }
         let mean = values.iter().sum::<f64>() / count;
         let squares: f64 = values.iter().map(|value| (value - mean).powi(2)).sum();
-        Some(Moments { mean, variance: squares / (count - 1.0) / count, count })
+        Some(Moments { mean, variance_of_mean: squares / (count - 1.0) / count, count })
     }
 }
 

@@ -48,7 +48,7 @@ use crate::definition::{Benchmark, Pace, Ramp};
 
 /// How long a server may take to accept a connection before the measurement.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
-/// A node that stopped answering in a step gets test requests afterwards, for this many request timeouts at most.
+/// After a step, a node that has stopped answering gets test requests. They last at most this many request timeouts.
 const STALL_PROBE_TIMEOUTS: u32 = 5;
 const STALL_PROBE_DURATION_MAX: Duration = Duration::from_secs(30);
 
@@ -68,7 +68,7 @@ pub struct BenchSession {
     pub finished_steps: Sender<Recording>,
 }
 
-/// The state that is kept from one step to the next.
+/// The load generator's state, which is kept from one step to the next.
 struct LoadState {
     generator: Generator,
     operations: Operations,
@@ -118,7 +118,7 @@ impl BenchSession {
         for crash in crashes {
             fail(format!("Node {} exited unexpectedly: {}.", crash.node, crash.status));
         }
-        if let Some(line) = search_logs(&cluster, directory, &mut |_| Ok(()))?.first() {
+        if let Some(line) = search_logs(&cluster, directory, &mut |_event| Ok(()))?.first() {
             fail(format!("A line of a log matches `fail-on-log`: {line}"));
         }
         Ok(outcome)
@@ -149,8 +149,9 @@ impl BenchSession {
     ) -> Result<BenchChecks> {
         let mut state = self.connect_and_load(servers).await?;
         if let Some(NemesisChannels { loaded, mut events }) = faults {
-            let has_injected = loaded.send(()).is_ok() && events.recv().await.is_some();
-            ensure!(has_injected, "the benchmark was interrupted");
+            // Tell the fault injector that the records are stored, and wait for its first event, `FaultEvent::Start`.
+            let has_started = loaded.send(()).is_ok() && events.recv().await.is_some();
+            ensure!(has_started, "the benchmark was interrupted");
             state.faults = Some(events);
         }
         let (mut steps, mut generator_limit) = (Vec::new(), None);

@@ -1,4 +1,5 @@
-//! Assigns a benchmark's operations to the *periods* before, during and after a fault or load spike, while it runs.
+//! Splits a running benchmark into *periods*: before, during and after each fault or *spike* (a short rise in the
+//! request rate). Each operation is counted in the period in which it was scheduled.
 
 use std::time::Duration;
 
@@ -82,13 +83,13 @@ impl PeriodTracker {
         {
             let span = spike.span();
             self.timeline.end(Timeline::SPIKE, span.end);
-            let busy = thread_cpu_time().saturating_sub(cpu_time_at_start);
+            let cpu_time = thread_cpu_time().saturating_sub(cpu_time_at_start);
             self.spike =
-                SpikeState::Over(busy.div_duration_f64(span.end.saturating_sub(span.start)));
+                SpikeState::Over(cpu_time.div_duration_f64(span.end.saturating_sub(span.start)));
         }
     }
 
     pub(super) fn generator_utilization_in_spike(&self) -> f64 {
-        if let SpikeState::Over(busy) = self.spike { busy } else { 0.0 }
+        if let SpikeState::Over(utilization) = self.spike { utilization } else { 0.0 }
     }
 }

@@ -1,6 +1,6 @@
 //! Synchronous operations on a node's files, clock, disk and start command. They execute on the node's machine, which
-//! may be a remote host, so requests and replies are serializable. The node's `Footprint` tracks where the server
-//! writes, in order to detect data outside its data directory, which disk faults would miss.
+//! may be a remote host, so requests and replies are serializable. Some requests use the node's `Footprint`, the record
+//! of which files the server writes. It reveals data outside the data directory, which disk faults would miss.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -53,11 +53,11 @@ pub(crate) enum MachineRequest {
     Hits,
     /// Returns the number of matching file operations since the first request with this pattern.
     CountFileOperations(FilePattern),
-    /// Returns the distinct kinds of file operation seen, one per line, or `None` unless FUSE intercepts them.
+    /// Lists the distinct kinds of file operation that the node has made. Returns `None` if its disk is not on FUSE.
     FileShapes,
-    /// Sets a breakpoint for a fault: the node is killed when it makes a matching file operation.
+    /// Kills the node at a file operation that matches `breakpoint`. With `cuts_power`, peers get no FIN or RST.
     Arm { fault: u64, breakpoint: Breakpoint, cuts_power: bool },
-    /// Sets whether the node pauses at its injected crash point instead of killing itself. Returns whether it will.
+    /// Sets whether the node pauses, instead of dying, at an injected crash. Returns whether it will pause.
     StopAtPoint(bool),
     /// Drops a killed node's connections without a FIN or RST, as a power loss does. Returns an error text or `None`.
     DiscardConnections,
@@ -71,10 +71,11 @@ pub(crate) enum MachineRequest {
     CopyDisk,
     /// Replaces the data with the copy from `CopyDisk`. Returns the number of files that had changed.
     RollBackDisk,
-    /// Discards unsynced writes, but keeps a random part of them, chosen by the random number stream `stream` of
-    /// `seed`. Returns a `LossReport`, and the limits of the simulation that may affect the result.
+    /// Simulates a power loss: keeps only a random part of the unsynced writes. `seed` and `stream` select the random
+    /// numbers. Returns a `LossReport` of what was lost, and a list of what the simulation could not model.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
-    /// Replaces the data with the nth state that a crash during the recorded writes can leave. Returns `RestoredState`.
+    /// Replaces the data with crash state number n: one of the disk contents that a crash during the recorded writes
+    /// can leave under the file system `Model`. Returns `RestoredState`.
     RestoreCrashState(Model, usize),
     /// Copies the data directory before a corruption.
     SaveBackup,
@@ -90,7 +91,7 @@ pub(crate) enum MachineRequest {
     BeginShutdown,
     /// Advances the shutdown after `BeginShutdown`. Returns the exit status, or `None` while the process runs.
     PollShutdown,
-    /// Corrupts a random file matching `files`, and deletes any data copy. Describes the change, if a file matched.
+    /// Corrupts a random file matching `files`, and deletes the copy from `CopyDisk`. Returns the change, if any.
     Corrupt { files: String, mode: CorruptionMode, seed: Seed, stream: String },
     /// Returns the number of entries in the data directory.
     CountOnDisk,

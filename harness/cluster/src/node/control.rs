@@ -34,7 +34,7 @@ impl Node {
     /// Lowers the node's file descriptor limit, so that it cannot open files or sockets. Returns `None` if it has
     /// exited or is still starting, because failing to start without descriptors would not be a bug.
     pub async fn exhaust_descriptors(&mut self) -> Result<Option<FilesEvidence>> {
-        // A node that does not answer is still starting, unless an overlapping fault has already lowered its limit.
+        // A silent node counts as still starting, unless an overlapping fault has already lowered its limit.
         if !self.is_started
             || (!self.runner.request::<bool>(MachineRequest::LacksFiles)?
                 && !self.answers_new_client().await)
@@ -53,9 +53,9 @@ impl Node {
         self.probe.check_ready(READY_CHECK_TIMEOUT).await.is_ok()
     }
 
-    /// Returns the exit status if the node has exited during a fault that permits this. The caller must restart it.
+    /// Some faults permit a node to exit. Returns the status of such an exit. The caller must then restart the node.
     pub fn take_allowed_exit(&mut self) -> Result<Option<ExitEvidence>> {
-        self.update_member_state()?;
+        self.update_member_state()?; // Accounts for exits that a membership change has caused.
         if let Some(exit) = self.poll_exit()?
             && self.classify_exit(exit)? == Some(ExpectedExit::AllowedByFault)
         {
@@ -83,12 +83,12 @@ impl Node {
         if !target.supports(Capability::Upgrade) {
             return Ok(());
         }
-        // Only the bundled store needs no sandbox. For it, `None` already means this `schism` binary.
+        // An external server (`needs_sandbox`) reverts to its launch command. The bundled store reverts with `None`.
         let original = self.launch.command.first().filter(|_| target.info.needs_sandbox);
         self.runner.request(MachineRequest::SetProgram(program.or(original.cloned())))
     }
 
-    /// Uses the command and files of `launch` for the next start. It skips unchanged files, to keep the server's edits.
+    /// Uses `launch` for the next start. Writes only the files that changed, because the server may have edited others.
     fn replace_launch(&mut self, launch: Launch) -> Result<()> {
         let Launch { command, mut environment, mut files, program, .. } = launch.clone();
         environment.retain(|name, value| self.launch.environment.get(name) != Some(&*value));

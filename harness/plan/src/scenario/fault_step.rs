@@ -1,5 +1,6 @@
-//! The step `start` of a scenario (a scripted sequence of faults): an ordinary fault entry without a start time. In
-//! each *round* (pass through the script), `NodeBindings` map its node selectors, such as `leader`, to node names.
+//! The `start` step of a *scenario* (a scripted sequence of faults). The step is written like a suite's fault, but has
+//! no start time. It may pick nodes with *selectors* such as `leader`. In each *round* (one pass through the script),
+//! `NodeBindings` say which node each selector stands for.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -45,8 +46,8 @@ impl TryFrom<RawStep> for FaultStep {
     type Error = String;
 
     fn try_from(raw: RawStep) -> Result<FaultStep, String> {
-        let only = raw.clone().pop_first().filter(|_| raw.len() == 1);
-        let (kind, mut keys) = only.ok_or("a step must have exactly one fault")?;
+        let only_fault = raw.clone().pop_first().filter(|_| raw.len() == 1);
+        let (kind, mut keys) = only_fault.ok_or("a step must have exactly one fault")?;
         if let Some(key) = TRIGGER_KEYS.into_iter().find(|key| keys.contains_key(*key)) {
             return Err(format!("a step has no `{key}`: it begins after the previous step"));
         }
@@ -88,15 +89,16 @@ impl FaultStep {
         raw.try_into()
     }
 
-    /// Replaces the selectors with node names if a replay could put one node on both sides of a link, as `groups:
-    /// [leader, n1]` does once n1 leads. It also does so for a fault that corrupts a node permanently.
+    /// Replaces the selectors with node names where a replay could otherwise go wrong. One case is selectors that may
+    /// overlap: `groups: [leader, n1]` puts n1 on both sides of a partition if n1 leads in the replay. The other case
+    /// is a fault that corrupts a node permanently.
     pub fn resolve_overlapping_selectors(
         &mut self,
         bindings: &NodeBindings,
         suite: &Suite,
     ) -> ValidationResult {
-        // Selectors of different families may pick the same node. The families are fixed nodes (`None`), `new-leader`
-        // (`Some(true)`), and the other selectors that depend on state, such as `leader` or `others` (`Some(false)`).
+        // Selectors of different families may pick the same node. There are three families: node names, `new-leader`,
+        // and all other selectors that depend on the cluster's state, such as `leader` or `others`.
         let selector_family = |text: &String| {
             Selector::parse(text).state().map(|state| state == NodeState::NewLeader)
         };
@@ -124,7 +126,7 @@ impl FaultStep {
         !selectors.is_empty() && select_fixed_nodes(&selectors)
     }
 
-    /// Returns how the step changes quorum sizes or node weights, if it does. That is not random, so any seed will do.
+    /// Returns the step's change to quorum sizes or node weights, if any. The change does not depend on the seed.
     pub(crate) fn reconfiguration(&self, suite: &Suite) -> Option<Reconfiguration> {
         if !self.spec.has_tag(FaultTag::ChangesPlacement) {
             return None;

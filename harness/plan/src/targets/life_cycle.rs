@@ -63,26 +63,27 @@ impl MayExit {
 /// Maps the name of a node or role to the state that it must reach.
 pub type Dependencies = BTreeMap<String, StartCondition>;
 
-/// Returns the nodes that each node waits for. `declared` returns a node's `depends-on`. A node without one waits until
-/// all groups that precede its own in `groups` are ready.
+/// Returns the nodes that each node waits for. `groups` has one entry for each role, and `declared` looks up a node's
+/// `depends-on` key. A node without that key waits until all earlier roles are ready.
 pub fn resolve_dependencies(
     groups: &[NodeGroup],
     declared: &dyn Fn(&str) -> Option<Dependencies>,
 ) -> Result<BTreeMap<String, Dependencies>, String> {
     let mut resolved = BTreeMap::new();
-    let mut earlier = Dependencies::new();
+    let mut earlier_nodes = Dependencies::new();
     for group in groups {
         for node in &group.nodes {
-            let waits =
-                declared(node).map_or(Ok(earlier.clone()), |waits| expand_roles(groups, waits));
+            let waits = declared(node)
+                .map_or(Ok(earlier_nodes.clone()), |waits| expand_roles(groups, waits));
             resolved.insert(node.clone(), waits.map_err(|why| format!("{node} depends on {why}"))?);
         }
-        earlier.extend(group.nodes.iter().map(|node| (node.clone(), StartCondition::Ready)));
+        earlier_nodes.extend(group.nodes.iter().map(|node| (node.clone(), StartCondition::Ready)));
     }
     require_acyclic(&resolved).map(|()| resolved)
 }
 
-/// Replaces each role in `declared` with its nodes. `Ready` applies to a whole role, even if one node is named.
+/// Replaces each role in `declared` with its nodes. Only a whole role can be `Ready`, so waiting for one node to be
+/// `Ready` also means waiting for all nodes of its role.
 fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependencies, String> {
     let mut nodes = Dependencies::new();
     for (name, condition) in declared {

@@ -40,7 +40,7 @@ impl Workers {
     }
 
     /// Starts a worker on each slot. Several copies of a script may run at once, so there can be more slots than
-    /// clients. `open_loops` has the send times of workloads that do not wait for replies.
+    /// clients. `open_loops` has the send times of the *open-loop* workloads, which do not wait for replies.
     pub(crate) fn start(
         plan: &Plan,
         clients: &Clients,
@@ -50,8 +50,8 @@ impl Workers {
         open_loops: &OpenLoopSchedules,
     ) -> Workers {
         let script = Script::from_plan(plan);
-        let workers = slots.len() as u32;
-        let pacings = (0..workers).zip(plan.clients.iter().cycle()).map(|(number, client)| {
+        let worker_count = slots.len() as u32;
+        let pacings = (0..worker_count).zip(plan.clients.iter().cycle()).map(|(number, client)| {
             let spec = &plan.suite.workloads[client.workload];
             let share = f64::from(spec.clients).recip();
             let pacing = match (&script, open_loops.for_client(client)) {
@@ -60,7 +60,7 @@ impl Workers {
                 }
                 (None, Some(arrivals)) => Pacing::OpenLoop(arrivals),
                 (None, None) => {
-                    Pacing::closed_loop(spec.rate.as_ref(), share, start, (number, workers))
+                    Pacing::closed_loop(spec.rate.as_ref(), share, start, (number, worker_count))
                 }
             };
             (number, client, pacing)
@@ -72,7 +72,7 @@ impl Workers {
         for ((number, client, pacing), slot) in pacings.into_iter().zip(slots) {
             let worker = Worker {
                 number,
-                workers,
+                workers: worker_count,
                 slot,
                 generator: Arc::clone(&generators[client.workload]),
                 recorder: recorder.clone(),
@@ -119,7 +119,7 @@ impl Workers {
         self.running.is_empty()
     }
 
-    /// Whether the workload with this index has running workers, each of which holds a reference to its generator.
+    /// Whether workload `index` still has running workers. Each of them holds a clone of its generator's `Arc`.
     pub(crate) fn runs_workload(&self, index: usize) -> bool {
         Arc::strong_count(&self.generators[index]) > 1
     }
@@ -139,6 +139,7 @@ pub(crate) async fn create_slots(
         let connector = clients.connector(&*clients.workloads[client.workload]);
         let timeout = plan.suite.workloads[client.workload].timeout;
         let mut slot = ClientSlot::new(nodes.collect(), number, connector, timeout);
+        // An abandoner makes the client close its connection during some updates, without waiting for the reply.
         slot.abandoner = abandonment.for_worker(plan, client, number);
         slot
     });

@@ -1,7 +1,8 @@
 //! The progress display of this process: one status line on standard error.
 //!
-//! On a terminal the line is redrawn below all other output. In a log it is printed after a period of silence, because
-//! CI systems kill silent jobs. Callers redraw it, because a process with a second thread cannot enter namespaces.
+//! On a terminal, the line is redrawn below all other output. In a log, it is printed after a period of silence,
+//! because CI systems kill silent jobs. There is no redraw thread, because a multi-threaded process cannot enter Linux
+//! namespaces. Callers must therefore call [`update`] regularly.
 
 use std::io::Write as _;
 use std::sync::{LazyLock, Mutex, MutexGuard};

@@ -28,14 +28,14 @@ impl Server {
         instance.data.mounted().context("the disk is not recorded")
     }
 
-    /// Makes the recording. The result names four crash points: `first` and `last` bound those to check, `ready` is the
-    /// first at which an fsync may be made to fail, and `restart` is where the server restarts after the workload.
+    /// Makes the recording. In the result, `first` and `last` bound the crash points to check. From the point `ready`
+    /// on, an fsync may be made to fail. At the point `restart`, the server restarts after the workload.
     pub(super) async fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let (fails_fsync, events_file) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
         let detects_lost_updates =
-            self.session.workloads.iter().any(|load| checks_durability(&*load.workload));
+            self.session.workloads.iter().any(|client| checks_durability(&*client.workload));
         let mut summary = Recorded {
             first: self.mounted_disk()?.current_crash_point()?,
             can_crash_recovery: true,
@@ -48,7 +48,7 @@ impl Server {
             workloads::exported::environment().is_empty(),
             "a crash state cannot hold the variables that `setup` exports; use --live"
         );
-        self.cluster.await_caught_up().await?;
+        self.cluster.await_caught_up().await?; // Waits until the server accepts reads.
         if self.plan.suite.cluster.syncs_first_start() {
             // Make the files of the first start durable, and check no crash point before this one.
             self.mounted_disk()?.settle()?;
@@ -58,7 +58,7 @@ impl Server {
         let setup_events = self.session.events.len();
         summary.ready = self.mounted_disk()?.current_crash_point()?;
         self.run_workload(&recorder, &mut summary).await?;
-        // An exit counts as a crash only if no fsync was made to fail, because a server may exit on that error.
+        // A server may exit when an fsync fails. So its exits count as crashes only if no such failure was injected.
         if !fails_fsync {
             for crash in &self.cluster.take_crashes()? {
                 self.session.record_note(crash);
@@ -68,8 +68,8 @@ impl Server {
         self.kill().await?;
         (summary.restart, self.events_before_crash) =
             (self.mounted_disk()?.current_crash_point()?, self.session.events.len());
-        summary.after_restart = self.verify(Steps::All).await?;
-        // Report what the run has noted as not checked. A `Gap::Scope` limits the claim, but not the verdict.
+        summary.after_restart = self.verify(Steps::All).await?; // Restarts the server and checks its data.
+        // Copy the run's list of things that it did not check. A `Gap::Scope` does not change the verdict.
         let limits = self.session.events.iter().filter_map(Limits::from_event);
         summary.gaps.extend(limits.flat_map(|note| note.not_checked).map(Gap::Scope));
         self.require_update(setup_events, &mut summary)?;
@@ -81,8 +81,8 @@ impl Server {
         Ok(summary)
     }
 
-    /// Mounts a disk that tags each file operation with the number of client events so far. Returns the history's
-    /// recorder.
+    /// Mounts a disk that tags each file operation with the number of client events so far. The tag tells what clients
+    /// had seen at a crash there. Returns the recorder of the client history.
     fn mount(&mut self, options: RecorderOptions) -> Result<Recorder> {
         let recorder = Recorder::create(&self.directory.history(), RunClock::start())?;
         let (counter, added_events) = (recorder.clone(), Arc::clone(&self.session.added_events));
@@ -90,15 +90,15 @@ impl Server {
             let EventCounts { invoked, ok, fail, info, .. } = counter.counts();
             invoked + ok + fail + info + added_events.load(SeqCst)
         };
-        self.session.resume(&[]);
+        self.session.resume(&[]); // Starts from an empty history.
         let instance = self.cluster.local_instance(&self.session.node)?;
         instance.populate_new_disk()?;
         instance.data.record(options, Box::new(position))?;
         Ok(recorder)
     }
 
-    /// Runs the clients for the warm-up, and then for `--window`, or until the `run` command of the `crash-point` fault
-    /// exits.
+    /// Runs the clients through the warm-up and the time to record (`--window`). If the plan's `crash-point` fault has
+    /// a `run` command, the clients instead run until that command exits.
     async fn run_workload(&mut self, recorder: &Recorder, summary: &mut Recorded) -> Result<()> {
         let plan = Arc::clone(&self.plan);
         let spec = plan.suite.faults.first().and_then(FaultSpec::options::<CrashPoint>);
@@ -138,8 +138,8 @@ impl Server {
     fn require_update(&self, setup_events: usize, summary: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
         let history = History::from_events(events.iter().cloned())?;
-        let loads = self.session.workloads.iter();
-        let acknowledgements = loads
+        let clients = self.session.workloads.iter();
+        let acknowledgements = clients
             .filter_map(|client| first_acknowledgement(&*client.workload, &history, setup_events));
         let first = acknowledgements.min().unwrap_or(events.len());
         summary.first_acknowledgement = first as u64 + 1;

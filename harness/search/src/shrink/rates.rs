@@ -26,15 +26,16 @@ impl fmt::Display for ReproRate {
 }
 
 impl Shrinker<'_> {
-    /// Returns whether most runs of `plan` (all, with `requires_all_runs`) show the anomaly. `None`: see `measure`.
+    /// Calls `reproduces_at_least` for a majority of the runs, or for all of them if `requires_all_runs` is set.
     pub(super) fn reproduces(&mut self, plan: &Plan) -> Option<bool> {
         let runs = self.options.runs_per_candidate;
         self.reproduces_at_least(plan, if self.requires_all_runs { runs } else { runs / 2 + 1 })
     }
 
-    /// Calls `measure`, and saves `plan` if it reproduces, unless `halve_faults` has found a much smaller plan.
-    pub(super) fn reproduces_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
-        let is_reproduced = self.measure(plan, runs)?;
+    /// Calls `measure`, and saves `plan` as the result if it reproduces. It is not saved if an earlier stage of the
+    /// search (`halve_faults`) has found a plan with at most half as many faults.
+    pub(super) fn reproduces_at_least(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
+        let is_reproduced = self.measure(plan, needed)?;
         if is_reproduced && self.halved_if_better(&plan.faults).is_none() {
             self.save(plan).map_err(|error| self.harness_error = Some(error)).ok()?;
         }
@@ -53,32 +54,32 @@ impl Shrinker<'_> {
         let (number, runs) = (self.tried.len() + 1, self.options.runs_per_candidate);
         let scratch = self.options.scratch.join(number.to_string());
         let result = self.options.executor.count_anomaly(plan, &self.signature, runs, &scratch);
-        let shown = result.map_err(|error| self.harness_error = Some(error)).ok()?;
-        self.tried.push((plan.clone(), shown));
-        let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
+        let hits = result.map_err(|error| self.harness_error = Some(error)).ok()?;
+        self.tried.push((plan.clone(), hits));
+        let verdict = if hits >= needed { "reproduced" } else { "not reproduced" };
         let (operations, faults) = (describe_operations(plan), describe_faults(plan));
-        let line = format!("{number:>3}  {operations}, {faults}: {verdict} ({shown} of {runs})");
+        let line = format!("{number:>3}  {operations}, {faults}: {verdict} ({hits} of {runs})");
         (self.print_progress)(&line);
-        Some(shown >= needed)
+        Some(hits >= needed)
     }
 
     pub(super) fn repro_rate(&self, plan: &Plan) -> ReproRate {
         let batches = self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan));
         let runs = batches.clone().count() * self.options.runs_per_candidate;
-        ReproRate { reproduced: batches.map(|(_, shown)| shown).sum(), runs }
+        ReproRate { reproduced: batches.map(|(_, hits)| hits).sum(), runs }
     }
 
     /// Returns the candidate that showed the anomaly most often, if any did. Ties go to the earlier, smaller candidate.
     /// The original plan is returned only if no other showed it.
     pub(super) fn most_reproducible_plan(&self) -> Option<Plan> {
-        let tried = self.tried.iter().rev().filter(|(_, shown)| *shown > 0);
-        tried.max_by_key(|(plan, shown)| (*plan != self.plan, *shown)).map(|(plan, _)| plan.clone())
+        let tried = self.tried.iter().rev().filter(|(_, hits)| *hits > 0);
+        tried.max_by_key(|(plan, hits)| (*plan != self.plan, *hits)).map(|(plan, _)| plan.clone())
     }
 
-    /// Writes `plan` to the output file, with its rate in a comment. An earlier search's result is backed up first.
+    /// Writes `plan` to the output file, with its `ReproRate` in a comment. Backs up an earlier search's result first.
     pub(super) fn save(&self, plan: &Plan) -> Result<()> {
         let (out, rate) = (&self.options.output_file, self.repro_rate(plan));
-        let kind = one_line(&self.signature.to_string(), 200);
+        let kind = one_line(&self.signature.to_string(), /* chars_max */ 200);
         let text = format!("# {rate} {RESULT_MARK} {kind}.\n{}", references::to_yaml(plan)?);
         if let Some(earlier) = self.earlier_result.take() {
             let mut backups = (1..u32::MAX).map(|n| out.with_extension(format!("{n}.yaml")));

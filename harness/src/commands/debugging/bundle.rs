@@ -40,10 +40,10 @@ pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
         Ok(std::path::absolute(path)?)
     });
     let includes: Result<Vec<_>> = absolute_paths.collect();
-    let recorded = RecordedRun::open(&arguments.run, UnpackLocation::TemporaryDirectory)?;
-    let name = recorded.bundle_name()?;
-    let secret_scanner = recorded.register_secrets()?;
-    let mut bundle = recorded.to_bundle(&includes.map_err(Failure::usage)?, arguments.recording)?;
+    let run = RecordedRun::open(&arguments.run, UnpackLocation::TemporaryDirectory)?;
+    let name = run.bundle_name()?;
+    let secret_scanner = run.register_secrets()?;
+    let mut bundle = run.to_bundle(&includes.map_err(Failure::usage)?, arguments.recording)?;
     if !arguments.include_secrets {
         bundle.withhold_secrets(&secret_scanner).map_err(Failure::usage)?;
     }
@@ -55,7 +55,7 @@ pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
 fn write(bundle: &Bundle, name: &str, out: &Path) -> Result<()> {
     let file = File::create_new(out)
         .with_context(|| format!("failed to create {} (see --out)", out.display()))?;
-    // A failure to print the list is ignored: if standard output is broken, printing the final `Bundle` line fails too.
+    // Prints each packed file. Errors are ignored, because a broken stdout also fails the final `Bundle` line.
     let print =
         |path: &Path, bytes: u64| drop(print_text(&format!("{bytes:>10}  {}", path.display())));
     let written = bundle.write(name, &file, &print).inspect_err(|_| drop(fs::remove_file(out)));

@@ -113,18 +113,19 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
         let sockets = SocketDirectory::open().map_err(Failure::usage)?;
         let (name, listener) =
             sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
+        // The run directory starts with a plan that has no faults, because the user has not injected any yet.
         let plan_without_faults =
             Plan::resolve(LiveRecording::default().to_suite(&plan.suite), plan.seed);
         let directory = create_run_dir(&plan_without_faults, &arguments.runs, reporter)?;
         let session = PendingSession { arguments, suite, plan, directory };
-        let Some(harness) = Background::fork().map_err(Failure::harness)? else {
+        let Some(child) = Background::fork().map_err(Failure::harness)? else {
             return session.run_harness(listener, reporter);
         };
         drop(listener);
         let client = ControlClient { sockets, name };
-        session.run_command(&client, &harness);
-        let code = harness.wait().map_err(Failure::harness)?;
-        // `running` deletes stale sockets, such as this session's. If it fails, the next call deletes the socket.
+        session.run_command(&client, &child);
+        let code = child.wait().map_err(Failure::harness)?;
+        // Listing the sessions also deletes stale sockets, such as ours. If it fails, a later listing deletes ours.
         let _ = client.sockets.running();
         // The child process has already written the result, so the parent must not write another.
         std::process::exit(code)
@@ -173,9 +174,9 @@ impl UpArguments {
 
 impl PendingSession<'_> {
     /// In the parent: runs the user's command once the cluster is ready, and then tells the child to end the session.
-    fn run_command(&self, client: &ControlClient, harness: &Background) {
+    fn run_command(&self, client: &ControlClient, child: &Background) {
         let Ok(connection) = client.send(&ControlRequest::Attach) else { return };
-        if matches!(harness.await_readable(connection.as_fd()), Ok(false)) {
+        if matches!(child.await_readable(connection.as_fd()), Ok(false)) {
             return;
         }
         let result = client.receive_attachment(&connection).and_then(|attachment| {
@@ -188,7 +189,7 @@ impl PendingSession<'_> {
         });
         if result.as_ref().is_ok_and(|exit| exit.is_cancelled) {
             // The command was cancelled, so its exit code is meaningless. `interrupt` fails only if the child is gone.
-            let _ = harness.interrupt();
+            let _ = child.interrupt();
             return;
         }
         let exit_code = result.as_ref().map_or(HARNESS_FAILED, |exit| exit.code);

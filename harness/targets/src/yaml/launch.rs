@@ -11,13 +11,14 @@ use sandbox::image::ENTRYPOINT;
 use super::YamlTarget;
 
 impl YamlTarget {
-    /// Returns the renderer for one node, with `variables` plus those for replica placement and connection strings.
+    /// Returns the renderer for one node. It adds variables such as `replicas` and `connection` to `variables`.
     pub(super) fn templates(&self, variables: TemplateVariables) -> Templates {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
         let member_count = variables.clone().scoped_to_own_cluster(&groups).members.len();
         let configured_replicas = self.description_of(&variables.node).replicas;
         let replicas = configured_replicas.map_or(member_count, |count| count.min(member_count));
-        // A *ready-made* role runs a built-in target (`like`). `validate_templates` has already reported any error.
+        // A *ready-made* role runs a built-in target such as etcd, and `connection` has the variables for reaching it.
+        // An error in them is ignored below, because `validate_templates` has already reported it.
         let connection = self.has_ready_made_roles().then(|| self.render_connection(&variables));
         let site = variables.datacentres.iter().find(|(_, nodes)| nodes.contains(&variables.node));
         let datacentre = site.map_or("", |(name, _)| name);
@@ -65,7 +66,7 @@ impl YamlTarget {
         templates.render_command("setup", &self.description.setup).map(drop)
     }
 
-    /// Whether `{{program}}` affects how `node` starts, so that an upgrade can replace its binary.
+    /// Whether an upgrade can replace the binary of `node`, which it can if `{{program}}` affects the rendered launch.
     pub(super) fn has_replaceable_program(&self, node: &str) -> bool {
         let launch = |program| {
             let launch = self.render_launch(self.example_variables(node), program).ok()?;
@@ -75,7 +76,7 @@ impl YamlTarget {
     }
 }
 
-/// Renders the launch. The checks, `setup` and `promote` run later, but are rendered too, to report errors early.
+/// Renders the launch. Also renders the templates that are only used later, such as `ready`, to report errors early.
 fn render(templates: &Templates, target: &Description) -> ValidationResult<Launch> {
     if target.stop_timeout.is_some_and(|timeout| timeout.is_zero()) {
         return Err(ValidationError::new("target.stop-timeout", "must be greater than zero"));
@@ -87,7 +88,7 @@ fn render(templates: &Templates, target: &Description) -> ValidationResult<Launc
     }
     let mut command = templates.render_command("start", &target.start)?;
     if command.is_empty() {
-        command.push(ENTRYPOINT.to_owned());
+        command.push(ENTRYPOINT.to_owned()); // Without `start`, run the entrypoint of the container image.
     }
     for (field, check) in [("ready", &target.ready), ("leader", &target.leader)] {
         check.as_ref().map(|check| render_check(templates, field, check)).transpose()?;

@@ -1,9 +1,9 @@
 //! The regression gate: decides whether a benchmark's metrics are within a tolerance of a baseline's.
 //!
-//! Both *sides*, the baseline and the candidate under test, run the benchmark several times (*rounds*). A round has a
-//! *step* for each request rate. A metric is decided only if its whole confidence interval is within the tolerance, or
-//! beyond it. Otherwise there is a *gap*: a reason for an unknown verdict, which the user can accept with a *waiver*.
-//! The number of rounds is fixed, because stopping early would add bias.
+//! The baseline and the candidate under test (the two *sides*) each run the benchmark several times (*rounds*). A round
+//! has a *step* for each request rate. A metric passes if its whole confidence interval is within the tolerance, and
+//! fails if all of it is beyond. Otherwise the gate reports a *gap*: a reason for an unknown verdict. The user can
+//! accept a gap with a *waiver*. The number of rounds is fixed, because stopping early would add bias.
 //!
 //! Source: Schuirmann, "A Comparison of the Two One-Sided Tests Procedure and the Power Approach", 1987.
 
@@ -40,7 +40,7 @@ struct MetricTolerance {
 }
 
 impl GateRounds<'_> {
-    /// Returns the verdict. Metrics are checked only if both sides ran under like conditions, or a waiver allows it.
+    /// Returns the verdict. Compares metrics only if load and machine were alike, or a waiver accepts the difference.
     pub fn evaluate(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
         let [before, after] = [self.baseline, self.candidate].map(BenchRound::gate_conditions);
         let gaps = conditions::gaps(&before, &after, self.are_paired).into_iter();
@@ -48,15 +48,14 @@ impl GateRounds<'_> {
             BenchChecks { checks: self.threshold_checks(), gaps: gaps.map(Gap::from).collect() };
         let is_compared = !self.baseline.is_empty()
             && !conditions::are_incomparable(&conclusion.ruling(waivers).undecided);
-        let limits = self.limits(tolerances);
+        let metric_tolerances = self.metric_tolerances(tolerances);
         // Bonferroni correction: all metrics together have the probability `ALPHA` of a wrong conclusion.
-        let confidence = 1.0 - ALPHA / limits.len() as f64;
-        let measure =
-            |limit: &MetricTolerance| self.measure(*limit, confidence, GeneratorDelay::Included);
-        let mut metrics = limits.iter().map(measure).collect_vec();
+        let confidence = 1.0 - ALPHA / metric_tolerances.len() as f64;
+        let measure = |tolerance| self.measure(tolerance, confidence, GeneratorDelay::Included);
+        let mut metrics = metric_tolerances.iter().copied().map(measure).collect_vec();
         if is_compared {
-            for (limit, measured) in limits.iter().zip(&mut metrics) {
-                conclusion.extend(self.decide(*limit, measured, confidence, waivers));
+            for (tolerance, measured) in metric_tolerances.iter().zip(&mut metrics) {
+                conclusion.extend(self.decide(*tolerance, measured, confidence, waivers));
             }
             conclusion.extend(conditions::check_error_rates(&before, &after));
         }
@@ -73,20 +72,21 @@ impl GateRounds<'_> {
         &self.candidate[0].bench.steps
     }
 
-    fn limits(&self, tolerances: &[Tolerance]) -> Vec<MetricTolerance> {
-        let limits = self.steps().iter().enumerate().flat_map(|(step, results)| {
+    fn metric_tolerances(&self, tolerances: &[Tolerance]) -> Vec<MetricTolerance> {
+        let by_step = self.steps().iter().enumerate().flat_map(|(step, results)| {
             let metrics = Tolerance::for_step(tolerances, results).into_iter();
             metrics.map(move |(metric, percent)| MetricTolerance { step, metric, percent })
         });
-        limits.collect()
+        by_step.collect()
     }
 
-    /// Returns the checks of absolute thresholds: the failed ones of the first failing round, or else those of round 1.
+    /// Returns the checks of the benchmark's own thresholds, which need no baseline. If a round has failed, these are
+    /// the failed checks of the first such round. Otherwise they are the passed checks of round 1.
     fn threshold_checks(&self) -> Vec<Check> {
-        let failed = self.candidate.iter().position(|round| round.bench.ruling.is_violated);
-        let index = failed.unwrap_or_default();
+        let failed_round = self.candidate.iter().position(|round| round.bench.ruling.is_violated);
+        let index = failed_round.unwrap_or_default();
         let checks = self.candidate[index].bench.checks.iter();
-        let checks = checks.filter(|check| check.is_met == failed.is_none());
+        let checks = checks.filter(|check| check.is_met == failed_round.is_none());
         let with_round = |check: &Check| format!("Round {}: {}", index + 1, check.summary);
         checks.map(|check| Check { summary: with_round(check), ..check.clone() }).collect()
     }
@@ -123,12 +123,12 @@ impl GateRounds<'_> {
     /// those delays would change the result, the metric is unknown, unless `waivers` accept that.
     fn decide(
         &self,
-        limit: MetricTolerance,
+        tolerance: MetricTolerance,
         measured: &mut GateMetric,
         confidence: f64,
         waivers: &[Waiver],
     ) -> Vec<Result<Check, Undecided>> {
-        let MetricTolerance { metric, percent, .. } = limit;
+        let MetricTolerance { metric, percent, .. } = tolerance;
         let Some(ratio) = ratio_of(measured) else {
             let detail =
                 format!("{}: a round has too few successful operations for it", measured.name);
@@ -143,7 +143,7 @@ impl GateRounds<'_> {
         };
         let relation = if is_within { "within" } else { "beyond" };
         let result = format!("{change} is {relation} the tolerance of {percent}%");
-        let undelayed = self.measure(limit, confidence, GeneratorDelay::Removed);
+        let undelayed = self.measure(tolerance, confidence, GeneratorDelay::Removed);
         let is_robust = ratio_of(&undelayed)
             .is_none_or(|ratio| metric.is_within(ratio, percent) == Some(is_within));
         let late_gap = (!is_robust).then(|| {

@@ -1,5 +1,5 @@
-//! An *agent* is the process that the harness starts over SSH to run a node on a remote host. Before any change, it
-//! checks that no other run uses the host, that the node's address is known, and that its ports are free.
+//! Checks that a remote host is usable: no other run uses it, the node's address is known, and its ports are free. The
+//! checks run in the *agent*, the process that the harness starts over SSH, before it changes anything there.
 
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
@@ -26,7 +26,8 @@ pub(super) struct Admitted {
     pub(super) _lock: UnixDatagram,
 }
 
-/// Reserves the host, checks its ports, and enters namespaces if the server needs them. *Requires* a single thread.
+/// Reserves the host, and checks the address and ports that the harness asks for in its first message, `hello`.
+/// *Requires* a single-threaded process, because it may enter namespaces.
 pub(super) fn check_and_reserve(
     hello: &Hello,
     home: &Path,
@@ -98,7 +99,7 @@ fn ensure_port_free(address: Ipv4Addr, port: u16) -> Result<()> {
 /// Fails unless packets to `peer` have `address` as their source. Partitions filter by source address, so other packets
 /// would bypass them, and the server would be blamed for answering during a partition.
 pub(super) fn ensure_source(address: Ipv4Addr, peer: Ipv4Addr) -> Result<()> {
-    // This only looks up the route, and sends nothing.
+    // Connecting a UDP socket only looks up the route and sends nothing, so any port will do.
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
     socket.connect((peer, 1)).with_context(|| format!("the host has no route to {peer}"))?;
     let source = socket.local_addr()?.ip();

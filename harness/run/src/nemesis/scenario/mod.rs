@@ -1,6 +1,6 @@
 //! Runs scenarios: scripted sequences of steps that start faults, stop them and wait for events. A *round* is one pass
-//! through the steps. A scenario is itself a fault of the plan, so a fault number identifies it, and its
-//! [`ScenarioAct`] holds the steps. The faults that its steps start go through the scheduler like any other.
+//! through the steps. The plan lists a scenario as one fault, whose [`ScenarioAct`] holds the steps. The faults that
+//! these steps start go through the scheduler like any other.
 
 mod convergence;
 pub(super) mod live;
@@ -27,11 +27,12 @@ use crate::nemesis::fault::Evidence;
 
 #[derive(Default)]
 pub(super) struct Scenarios {
+    /// The running scenarios, by their fault number in the plan.
     pub(super) active: BTreeMap<u64, ActiveScenario>,
     /// The nodes whose clients are paused.
     paused_nodes: watch::Sender<BTreeSet<String>>,
-    /// Whether a scenario has ended without completing a round. The run can then no longer be valid, and the cluster
-    /// may be broken for good, so later scenarios may not run past their planned end.
+    /// Whether a scenario has ended without completing a round. The run then cannot be valid, and the cluster may be
+    /// broken. So later scenarios get no *overtime*: time past their planned end to complete a first round.
     has_given_up: bool,
 }
 
@@ -58,21 +59,21 @@ impl FaultScheduler {
         !self.scenarios.active.is_empty()
     }
 
-    /// Whether `fault` is an active scenario that has not completed a round yet, and may run past its planned end.
+    /// Whether `fault` is an active scenario that has not completed a round yet, and may still get overtime.
     pub(crate) fn awaits_first_round(&self, fault: u64) -> bool {
         let scenario = self.scenarios.active.get(&fault);
         scenario
             .is_some_and(|scenario| scenario.completed_rounds == 0 && !self.scenarios.has_given_up)
     }
 
-    /// Whether the scenario `fault`, already `overdue` past its planned end, may continue to complete its first round.
+    /// Whether the scenario `fault` may keep running. `overdue` is the time since its planned end.
     pub(crate) fn is_in_overtime(&self, fault: u64, overdue: Duration) -> bool {
         let scenario = self.scenarios.active.get(&fault).filter(|_| self.awaits_first_round(fault));
         scenario.and_then(|it| it.round.scenario.overtime).is_some_and(|limit| overdue < limit)
     }
 
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
-        let round = ScenarioRound::new(fault.spec, Arc::new(act), 0);
+        let round = ScenarioRound::new(fault.spec, Arc::new(act), /* index */ 0);
         let scenario = ActiveScenario {
             fault: fault.clone(),
             round,
@@ -83,7 +84,7 @@ impl FaultScheduler {
         self.record_begin(Kind::Info, fault_record(fault))
     }
 
-    /// Executes the steps that are ready. Scenarios overlap only in hand-edited plans, and then run one after another.
+    /// Executes the ready steps of the first active scenario. Only hand-edited plans have several active at once.
     pub(crate) async fn advance_scenario(&mut self, cluster: &mut Cluster) -> Result<()> {
         let Some((number, mut scenario)) = self.scenarios.active.pop_first() else { return Ok(()) };
         if scenario.advance(&mut RoundContext { cluster, scheduler: self }).await? {

@@ -26,7 +26,7 @@ pub struct FaultCandidate {
     pub spec: FaultSpec,
 }
 
-/// Returns a candidate for each of the `explore_presets` of all faults. Runs use these if no suite supplies faults.
+/// Returns the candidates to use if no suite supplies faults. Each fault lists its own in `explore_presets`.
 pub fn catalogue() -> Vec<FaultCandidate> {
     static CATALOGUE: LazyLock<Vec<FaultCandidate>> = LazyLock::new(|| {
         let candidates = registry::faults().flat_map(|fault| {
@@ -57,7 +57,8 @@ pub(super) fn from_suite(suite: &Suite) -> Vec<FaultCandidate> {
     candidates.collect()
 }
 
-/// Adds up to four of `candidates` to `suite`, skipping those that would make it invalid.
+/// Adds up to four of `candidates` to `suite`, skipping those that would make it invalid. `choices` makes each random
+/// decision, and records it under a name such as `pace#0`, so that a later run can repeat it.
 pub fn add(suite: &mut Suite, mut candidates: Vec<FaultCandidate>, choices: &mut Choices) {
     for slot in 0..choices.one_of("number of faults", [1, 1, 2, 2, 2, 3, 3, 4]) {
         candidates.retain(|candidate| can_add(suite, &candidate.spec));
@@ -80,7 +81,7 @@ fn aimed_at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
         return None;
     }
     let mut aimed = fault.clone();
-    let (_, nodes) = aimed.selectors_mut().swap_remove(0);
+    let (_, nodes) = aimed.selectors_mut().swap_remove(0); // The first list is the key `nodes`.
     nodes.push("leader".to_owned());
     can_add(suite, &aimed).then_some(aimed)
 }
@@ -96,10 +97,11 @@ pub(super) fn choose<'o>(
     choices.choose(&format!("fault#{slot}"), weighted)
 }
 
-/// Whether the faults of `suite` are valid, and each can be scheduled on nodes that no other fault controls then. Only
-/// seed 0 is tried, so the answer holds for other seeds only if all faults have fixed nodes and times.
+/// Whether the faults of `suite` are valid, and each finds nodes that no other fault is using at that time. Only seed 0
+/// is tried. The answer holds for other seeds only if all faults have fixed nodes and times.
 pub fn is_schedulable(suite: &Suite) -> bool {
-    validate_faults(suite).is_ok() && schedule::draw(suite, Seed(0)).1.is_empty()
+    validate_faults(suite).is_ok()
+        && matches!(schedule::draw(suite, Seed(0)), (_, unplaced) if unplaced.is_empty())
 }
 
 /// Whether the faults of `suite` still pass validation after `fault` is added.
