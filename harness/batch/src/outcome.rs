@@ -8,16 +8,16 @@ use itertools::Itertools as _;
 use results::Symptom;
 use results::known::KnownOutcome;
 
-/// The result of a run that has a verdict, for commands that choose their next runs by it.
+/// The result of a run that has a verdict. A *known failure* is a violation that the suite lists as expected.
 #[derive(Clone, Debug)]
 pub struct RunOutcome {
-    /// The verdict of the run, known failures included.
+    /// The verdict of the run. A known failure counts here like any other violation.
     pub verdict: Verdict,
     /// The findings of each checker.
     pub findings: Vec<Finding>,
     /// The distinct kinds of failure. Each has a *signature* (checker, anomaly type, details) to match it across runs.
     pub symptoms: Vec<Symptom>,
-    /// Which of the failures that the suite lists as known (expected) occurred.
+    /// Which known failures occurred, and the verdict without them.
     pub known_failures: Option<KnownOutcome>,
     /// Number of operations of all clients.
     pub operations: u64,
@@ -27,9 +27,10 @@ pub struct RunOutcome {
     pub directory: PathBuf,
 }
 
-/// Returns the distinct pairs of checker and anomaly type in `findings`, in order, as signatures without more detail.
+/// Returns a signature for each distinct pair of checker and anomaly type in `findings`. The details are left empty.
 pub fn anomaly_kinds(findings: &[Finding]) -> Vec<Signature> {
-    let signatures = Symptom::all(findings, None, None).into_iter().map(|it| it.signature);
+    let symptoms = Symptom::all(findings, /* history */ None, /* known failures */ None);
+    let signatures = symptoms.into_iter().map(|symptom| symptom.signature);
     signatures.map(|full| Signature::new(&full.checker, &full.anomaly)).unique().collect()
 }
 

@@ -1,8 +1,8 @@
 //! Polls nodes until they answer and have caught up with the other replicas, at startup and after restarts.
 //!
-//! A node of the bundled store that starts with an empty directory may have lost acknowledged data. So it refuses reads
-//! until it has synced with every other replica. Its *backlog* is the number of replicas left (`catching_up:2` in its
-//! reply to `INFO`), and it has *caught up* at zero. A run begins when all nodes have caught up.
+//! A node of schism's own store that starts with an empty directory may have lost acknowledged data. So it refuses
+//! reads until it has synced with every other replica. Its *backlog* is the number of replicas left, and it has *caught
+//! up* at zero. A run begins when all nodes have caught up. A `NodeProbe` is a handle for querying one node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::leadership;
 use crate::probe::NodeProbe;
 use crate::tasks::{JoinSet, join_all};
 
-/// How long a node may take to report its state, and the interval between two polls.
+/// How long a node may take to report its state.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -32,7 +32,7 @@ pub fn describe_lagging_node(backlog: &CatchUpBacklog) -> Option<String> {
     })
 }
 
-/// Says that `node` still has to sync with this many `replicas`.
+/// Describes the backlog of `node` for error messages.
 pub fn describe_backlog(node: &str, replicas: u64) -> String {
     format!("{node} has yet to sync with {replicas} replicas")
 }
@@ -102,13 +102,13 @@ impl RestartWatch {
         recovery: RecoveryCondition,
     ) {
         let must_catch_up = recovery != RecoveryCondition::Answers;
-        let start = Instant::now();
-        let known = restarted.into_iter().filter_map(|name| {
+        let (start, peer_count) = (Instant::now(), nodes.len().saturating_sub(1));
+        let restarted_members = restarted.into_iter().filter_map(|name| {
             let node = nodes.get(&name)?.clone();
             let poller = Arc::clone(self.pollers.entry(name.clone()).or_default());
             Some((name, node, poller))
         });
-        let watched: Vec<_> = known.collect();
+        let watched: Vec<_> = restarted_members.collect();
         self.tasks.spawn(async move {
             let answers =
                 watched.iter().map(|(_, node, poller)| poller.poll_until(node, start, |_| true));
@@ -117,11 +117,12 @@ impl RestartWatch {
             if must_catch_up {
                 join_all(watched.iter().map(async |(name, node, poller)| {
                     if recovery == RecoveryCondition::Reconnected {
-                        while node.check_health(nodes.len() - 1, REPLY_TIMEOUT).await.is_err() {
+                        while node.check_health(peer_count, REPLY_TIMEOUT).await.is_err() {
                             sleep(POLL_INTERVAL).await;
                         }
                     }
                     poller.poll_until(node, start, |backlog| backlog == 0).await;
+                    // An external server has no backlog, but may have to reach its peers' replication position.
                     await_replication(name, node, &nodes).await;
                 }))
                 .await;

@@ -1,8 +1,8 @@
 //! Injects faults into the data directory of a node: erasure, rollback, corruption, power loss and I/O errors.
 //!
-//! A *crash point* is a step of the server's work at which it kills itself, and a *breakpoint* is a file operation at
-//! which the harness kills it. The parameter `fault` is always the number of a fault in the plan. The node's `runner`
-//! carries out each request on the machine that has the directory, which may be a remote host.
+//! A *crash point* is a step of the server's work at which it kills itself. A *breakpoint* is a file operation at which
+//! the harness kills it. The parameter `fault` is always the number of a fault in the plan. The node's `runner` carries
+//! out each request on the machine that has the directory, which may be a remote host.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub struct Disk<'a> {
 }
 
 impl Disk<'_> {
-    /// Deletes all data of a killed node. A marker file `wiped` tells its start command that this is not a first start.
+    /// Deletes all data of a killed node. Leaves a file `wiped`, so that its start command can tell that it lost data.
     pub fn erase(&mut self) -> Result<DataSize> {
         assert!(!self.node.is_running(), "a node must be stopped before its disk is erased");
         self.node.has_new_disk = true;
@@ -70,12 +70,12 @@ impl Disk<'_> {
         Ok(self.node.exit_on_bad_data)
     }
 
-    /// Ends the tolerance that [`Disk::roll_back`] began: from now on, an exit of the node counts as a crash again.
+    /// Makes an exit of the node count as a crash again, after [`Disk::roll_back`].
     pub fn end_rollback(&mut self) {
         self.node.may_refuse_data = false;
     }
 
-    /// Discards a random part of a killed node's unsynced writes. Returns the loss, and the simulation's caveats.
+    /// Discards a random part of a killed node's unsynced writes. Also returns warnings about the simulation's limits.
     pub fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
         let (seed, append_holes) = (Seed(self.plan.seed), self.plan.suite.cluster.append_holes);
         let stream = format!("power/{fault}/{}", self.node.probe.node.name);
@@ -105,13 +105,14 @@ impl Disk<'_> {
     /// Records that the node has started up. If its disk was erased, makes the files of this first start durable.
     pub fn mark_ready(&mut self) -> Result<()> {
         if std::mem::take(&mut self.node.has_new_disk) && self.node.syncs_new_disks {
-            self.node.runner.request::<()>(MachineRequest::Settle)?;
+            let mark_writes_durable = MachineRequest::Settle;
+            self.node.runner.request::<()>(mark_writes_durable)?;
         }
         self.node.runner.request(MachineRequest::MarkReady)
     }
 
-    /// Sets which file operations fail from now on; `fault` seeds the random choice. When this returns, the previous
-    /// settings have no further effect, and `fault_counts` includes all operations that they affected.
+    /// Sets which file operations fail from now on. When this returns, the previous settings have no further effect,
+    /// and `fault_counts` includes all operations that they affected.
     pub fn set_faults(&mut self, fault: u64, config: &DiskFaultSettings) -> Result<()> {
         let seed = Seed(self.plan.seed).stream(&format!("disk/{fault}")).random();
         self.node.runner.request(MachineRequest::OrderDisk(DiskFaultSettings { seed, ..*config }))
@@ -138,8 +139,8 @@ impl Disk<'_> {
         self.node.disk_fault_counts()
     }
 
-    /// Returns how many matching file operations a node has begun since the first call with `pattern`.
-    /// *Requires* `Capability::FileOperations`, and a fault with `FaultTag::InterceptsDisk` in the plan.
+    /// Returns how many matching file operations a node has begun since the first call with `pattern`. *Requires* that
+    /// the plan has a fault that intercepts file operations, and that the target supports this.
     pub fn count_operations(&mut self, pattern: &FilePattern) -> Result<u64> {
         self.node.runner.request(MachineRequest::CountFileOperations(pattern.clone()))
     }

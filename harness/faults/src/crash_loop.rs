@@ -7,11 +7,11 @@ use std::slice::from_ref;
 
 use super::prelude::*;
 
-/// The minimum of the option `lasting`. An injection may last only half of `lasting`, and must still reach the second
-/// kill, which comes 50 ms after the first.
+/// The minimum of the option `lasting`. Each injection gets a random duration, which may be only half of `lasting`.
+/// That must still be enough for the second kill, which comes 50 ms after the first.
 const LASTING_MIN: Duration = Duration::from_millis(200);
 
-/// Kills and restarts one node repeatedly. The plan's entry for one injection (`Act`) is only that node's name.
+/// One active `crash-loop` fault. The plan stores only the node's name for it (`Fault::Act`).
 pub struct CrashLoop {
     node: String,
     kills: u64,
@@ -56,8 +56,8 @@ impl Fault for CrashLoop {
 impl CrashLoop {
     /// Kills the node and restarts it, without waiting until it is ready. Does nothing if the node is already down.
     async fn kill_and_start(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let exits = cx.cluster.kill(from_ref(&self.node)).await?;
-        if exits.values().any(Option::is_some) {
+        let exit_statuses = cx.cluster.kill(from_ref(&self.node)).await?;
+        if exit_statuses.values().any(Option::is_some) {
             self.kills += 1;
             cx.cluster.restart(from_ref(&self.node)).await?;
         }
@@ -77,7 +77,8 @@ impl Nemesis for CrashLoop {
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.polls_since_kill += 1;
         // Uptimes are 1, 2, 1, 4, 1, 2, 1, 8, … polls, so that even a slow server sometimes reaches its recovery.
-        if self.polls_since_kill < (1 << self.kills.max(1).trailing_zeros()) {
+        let uptime_in_polls: u64 = 1 << self.kills.max(1).trailing_zeros();
+        if self.polls_since_kill < uptime_in_polls {
             return Ok(());
         }
         self.polls_since_kill = 0;

@@ -1,8 +1,8 @@
 //! The `lose-datacentre` fault: destroys all nodes of a data centre, and rebuilds it with empty disks.
 //!
-//! Removing the lost members takes a majority, so if there are two data centres, only the smaller one can be lost. A
-//! data centre that may hold all copies of a write is never chosen, because no store could keep that write. With the
-//! write consistency level `w: LOCAL_QUORUM`, this excludes every data centre in which clients write.
+//! The survivors must be a majority, or they could not remove the lost members. We also never choose a data centre that
+//! may hold all copies of a write, because no store could keep that write. For example, a write at `w: LOCAL_QUORUM`
+//! waits only for replicas in the client's own data centre.
 //!
 //! The nodes are killed at once, and their data is deleted. Like an operator, the harness then has the survivors remove
 //! the lost members one by one, and lets the same nodes rejoin one by one with empty directories.
@@ -61,7 +61,6 @@ impl DatacentreSpec {
     }
 }
 
-/// Returns why `datacentre` cannot be lost, such as that no majority would remain, or that writes could be lost.
 fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     let nodes = &suite.cluster.datacentres[datacentre];
     if let Err(why) = require_majority_without(suite.member_names().iter(), nodes) {
@@ -74,23 +73,23 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
         return Some(format!("the nodes of `{datacentre}` must have one role, with `membership`"));
     }
     let is_at_risk = |workload: &&Load| may_hold_all_copies(suite, workload, datacentre);
-    let lost = suite.workloads.iter().find(is_at_risk)?.workload.keyspace();
+    let keyspace = suite.workloads.iter().find(is_at_risk)?.workload.keyspace();
     Some(format!(
-        "all copies of a write to keyspace `{lost}` may be in `{datacentre}`: write with w: QUORUM, or \
+        "all copies of a write to keyspace `{keyspace}` may be in `{datacentre}`: write with w: QUORUM, or \
          with clients elsewhere"
     ))
 }
 
-/// Whether all copies of an acknowledged write of the workload `spec` may be in `datacentre`. If neither a keyspace nor
-/// the workload sets the write level `w`, a write is assumed to wait for a majority of its replicas.
-fn may_hold_all_copies(suite: &Suite, spec: &Load, datacentre: &str) -> bool {
-    let (centres, keyspace) = (&suite.cluster.datacentres, spec.workload.keyspace());
+/// Whether all copies of an acknowledged write of `entry`, one of the suite's workloads, may be in `datacentre`. The
+/// write consistency level `w` says how many replicas a write waits for. It defaults to a majority.
+fn may_hold_all_copies(suite: &Suite, entry: &Load, datacentre: &str) -> bool {
+    let (centres, keyspace) = (&suite.cluster.datacentres, entry.workload.keyspace());
     let (nodes, target) = (&centres[datacentre], suite.cluster.target());
     let (w, may_hold_all) = if let Some(quorums) = suite.cluster.keyspaces.get(keyspace) {
         (quorums.w, Configuration::initial(suite).may_hold_all_copies(keyspace, nodes))
     } else {
-        let w = spec.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
-        // The placement is unknown, so assume that as many replicas as possible are in this data centre.
+        let w = entry.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
+        // The suite does not say where the replicas are, so assume that as many as possible are in this data centre.
         let replicas = target.info.declared_replicas.unwrap_or(usize::MAX).min(suite.cluster.nodes);
         let local_replicas = replicas.min(nodes.len());
         // Each pair is (replicas lost, all replicas): first for this data centre, then for the others together.
@@ -98,13 +97,14 @@ fn may_hold_all_copies(suite: &Suite, spec: &Load, datacentre: &str) -> bool {
         (w, settings::may_hold_all_copies(w, &copies))
     };
     let has_local_clients =
-        suite.nodes_for_placement(&spec.placement).iter().any(|node| nodes.contains(node));
+        suite.nodes_for_placement(&entry.placement).iter().any(|node| nodes.contains(node));
+    // A `LOCAL_*` write waits for the data centre of its client, so it is at risk only if clients connect here.
     may_hold_all && (!w.is_local() || has_local_clients)
 }
 
 impl_affected!(LostDatacentre.nodes);
 
-/// The `lose-datacentre` fault: destroys, removes and rebuilds a data centre.
+/// The state of one active `lose-datacentre` fault.
 pub struct LoseDatacentre {
     act: LostDatacentre,
     stage: Stage,
@@ -367,7 +367,6 @@ async fn remove_lost_members(
     }
 }
 
-/// Returns the first of the `lost` members that was not declared dead yet.
 fn next_to_remove<'l>(survey: &MembershipViews, lost: &'l [String]) -> Option<&'l String> {
     lost.iter().find(|node| survey.latest.members.get(*node).is_some_and(|member| !member.is_dead))
 }

@@ -1,7 +1,7 @@
 //! The `rollback` fault: copies a node's data directory, and restarts the node on that old copy when the fault ends.
 //!
-//! The node is paused during the copy, so the copy is a state that a kill could have left. A restarted server may fetch
-//! the missing writes (*catch up*) or exit. An exit is not a crash: the node is restarted with an empty directory.
+//! The node is paused during the copy, so a kill could have left the same state. The restarted server may fetch the
+//! missing writes (*catch up*). If it exits instead, we do not report a crash, and restart it with an empty directory.
 
 use std::slice::from_ref;
 
@@ -99,6 +99,7 @@ impl Nemesis for Rollback {
         self.stage != Stage::Restored
     }
 
+    /// Runs after `heal`, once the restarted node answers again.
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         // The node may have exited on the old copy since the last poll, and must then still be restarted.
         self.poll(FaultContext { fault: cx.fault, cluster: cx.cluster, evidence: cx.evidence })

@@ -56,7 +56,7 @@ pub(crate) fn fault_summary() -> String {
 pub(crate) fn manual_location() -> String {
     let program = std::env::current_exe().unwrap_or_default();
     let program_dir = program.parent().unwrap_or(&program);
-    // The manual is beside the program in a release archive, in `share/doc` in a Python wheel, or in the source tree.
+    // Look beside the program (release archive), in `share/doc` (Python wheel), and in the source tree.
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let roots = [program_dir.to_owned(), program_dir.join("../share/doc/schism"), source];
     let root = roots.iter().find(|root| root.join("docs/guides/tutorial.md").is_file());

@@ -14,15 +14,15 @@ pub(crate) fn command_line() -> String {
     command_line_with(&[])
 }
 
-/// Returns [`command_line`] with `options` inserted before any `--`. Secrets in `--set NAME=VALUE` are replaced.
+/// Returns [`command_line`] with `options` inserted before any `--`. Secrets in `--set NAME=VALUE` are hidden.
 pub(crate) fn command_line_with(options: &[String]) -> String {
     let mut args = std::env::args_os().skip(1).collect_vec();
     let options_end = args.iter().take_while(|arg| *arg != "--").count();
     for i in 0..options_end {
         let arg = args[i].to_string_lossy().into_owned();
         let pair = arg.strip_prefix("--set=").or((i > 0 && args[i - 1] == "--set").then_some(&arg));
-        if let Some((pair, (name, value))) =
-            pair.and_then(|pair| Some((pair, pair.split_once('=')?)))
+        if let Some(pair) = pair
+            && let Some((name, value)) = pair.split_once('=')
         {
             args[i] = arg.replacen(pair, &format_assignment(name, value), 1).into();
         }
@@ -39,7 +39,7 @@ pub(crate) fn register_secrets() {
     secrets::add_arguments(&args.collect_vec());
 }
 
-/// Returns `NAME=VALUE` with each secret replaced by a variable reference. Unlike a masked one, it still works.
+/// Returns `NAME=VALUE` with each secret replaced by a reference to a variable, so that the command still works.
 pub(crate) fn format_assignment(name: &str, value: &str) -> String {
     format!("{name}={}", secrets::with_references(name, value))
 }

@@ -1,5 +1,5 @@
-//! Turns lists of options, such as `--r 1,2 --w 2,3`, into a `Table` with a row for each combination. A *sweep* runs
-//! and compares these configurations, on the *bundled store* (schism's own database) or on `--target`.
+//! A *sweep* compares configurations of the *bundled store* (schism's own database), or of an external `--target`. This
+//! module turns options such as `--r 1,2 --w 2,3` into a `Table` with a row for each combination.
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, value_parser};
@@ -15,7 +15,7 @@ use super::table::{Row, Table};
 const QUORUM_TIMEOUT: &str = "200ms";
 const CLIENT_TIMEOUT_MS: u32 = 250;
 /// The default operations per second. External targets get fewer, because their clients use more CPU time.
-const RATE: u32 = 1000;
+const STORE_RATE: u32 = 1000;
 const EXTERNAL_RATE: u32 = 500;
 
 /// The settings to combine.
@@ -76,11 +76,11 @@ impl Axes {
         let [r, w] = [&self.r, &self.w].map(|requested| {
             if requested.is_empty() { (1..=max_n).collect() } else { requested.clone() }
         });
-        let (nodes, rate) = (self.nodes.unwrap_or(max_n.max(5)), self.rate.unwrap_or(RATE));
+        let (nodes, rate) = (self.nodes.unwrap_or(max_n.max(5)), self.rate.unwrap_or(STORE_RATE));
         let combinations = iproduct!(&self.policy, &self.sync, &self.quorum, &self.n, &r, &w);
         let valid = combinations.filter(|&(policy, _, quorum, n, r, w)| {
-            let is_majority = quorum.is_default() && [*r, *w] == [n / 2 + 1; 2];
-            *policy != Policy::Consensus || is_majority
+            let is_strict_majority = *quorum == Quorum::Strict && [*r, *w] == [n / 2 + 1; 2];
+            *policy != Policy::Consensus || is_strict_majority
         });
         let rows = valid.filter(|(.., n, r, w)| r.max(w) <= n).map(|(policy, sync, quorum, n, r, w)| {
             let name = [
@@ -88,14 +88,14 @@ impl Axes {
                 (self.policy.len() > 1).then(|| policy.to_string()),
                 (self.sync.len() > 1).then(|| format!("sync={sync}")),
             ];
-            let kind = if *policy == Policy::Siblings { "set" } else { "register" };
+            let workload_name = if *policy == Policy::Siblings { "set" } else { "register" };
             let keyspace = json!({ "policy": policy, "n": n, "r": r, "w": w, "quorum": quorum });
             let row = json!({
                 "about": format!("{nodes} nodes, policy {policy}, sync {sync}, {rate} operations per second."),
                 "cluster": {
-                    "nodes": nodes, "sync": sync, "timeout": QUORUM_TIMEOUT, "keyspaces": { kind: keyspace },
+                    "nodes": nodes, "sync": sync, "timeout": QUORUM_TIMEOUT, "keyspaces": { workload_name: keyspace },
                 },
-                "workloads": [workload(kind, rate, nodes, "per-node")],
+                "workloads": [workload(workload_name, rate, nodes, "per-node")],
             });
             (name.into_iter().flatten().join(" "), row)
         });
@@ -121,12 +121,12 @@ impl Axes {
             let name = client.as_str().unwrap_or(target).to_owned();
             ensure!(name.starts_with(target), "--client {name} is not a client of {target}");
             let protocol = parse_variant::<Protocol>(&name).unwrap_or_default();
-            let kind = if protocol == Protocol::Nats { "set" } else { "register" };
+            let workload_name = if protocol == Protocol::Nats { "set" } else { "register" };
             let placement = if protocol.needs_primary() { "any" } else { "per-node" };
             let row = json!({
                 "about": format!("{nodes} nodes of {target}, {rate} operations per second."),
                 "cluster": { "nodes": nodes, "target": { "like": target, "client": client } },
-                "workloads": [workload(kind, rate, nodes, placement)],
+                "workloads": [workload(workload_name, rate, nodes, placement)],
             });
             Ok((name, row))
         });
@@ -136,11 +136,11 @@ impl Axes {
 
 /// Returns a row's workload. It has a client for each operation that can be in flight, so that timeouts delay no other
 /// operation. It has many keys, because a key's availability depends on where its replicas are.
-fn workload(kind: &str, rate: u32, nodes: u8, placement: &str) -> Value {
+fn workload(name: &str, rate: u32, nodes: u8, client_placement: &str) -> Value {
     json!({
-        "workload": { kind: { "keys": 24, "ops-per-key": 20, "read-ratio": 0.5 } },
+        "workload": { name: { "keys": 24, "ops-per-key": 20, "read-ratio": 0.5 } },
         "clients": (rate * CLIENT_TIMEOUT_MS).div_ceil(1000).next_multiple_of(nodes.into()),
-        "placement": placement,
+        "placement": client_placement,
         "rate": rate,
         "timeout": format!("{CLIENT_TIMEOUT_MS}ms"),
     })

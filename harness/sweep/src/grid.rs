@@ -1,4 +1,5 @@
-//! The grid that `schism sweep` runs: a row for each database configuration, a column for each fault, a suite per cell.
+//! The grid that `schism sweep` runs. It has a row for each database configuration, and a column for each fault. Each
+//! cell is a suite. A cell may expect a checker to pass or to fail, and the sweep compares that with the result.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -39,9 +40,9 @@ pub struct Cell {
     pub fault: String,
     /// The suite that combines both.
     pub suite: Suite,
-    /// Its column's fault, if that is a predefined one. Only then can [`theory`] derive verdicts from quorum sizes.
+    /// The column's fault, if it is a predefined one. For those, [`theory`] can predict verdicts from the quorum sizes.
     pub(super) preset: Option<Fault>,
-    /// Which properties should hold, as declared by the user's YAML table of the sweep or by `schism sweep dynamo`.
+    /// The verdicts that the sweep's definition explicitly expects in this cell.
     pub predictions: Vec<Prediction>,
     /// The time at the start of a run whose latencies are ignored.
     pub(super) warm_up: Duration,
@@ -71,11 +72,11 @@ impl Grid {
         format!("{}-{}-{}", self.cells.len() + 1, slug(row), slug(column))
     }
 
-    /// Returns a sentence that names the conflict-resolution policies in use. Only the bundled store has any.
+    /// Returns a sentence that names the conflict-resolution policies in use. Only schism's own store has any.
     pub fn describe_policies(&self) -> String {
         let suites = self.cells.iter().map(|cell| &cell.suite);
-        let suites = suites.filter(|suite| suite.cluster.supports(Capability::Placement));
-        let keyspaces = suites.flat_map(|suite| {
+        let store_suites = suites.filter(|suite| suite.cluster.supports(Capability::Placement));
+        let keyspaces = store_suites.flat_map(|suite| {
             let names = suite.workloads.iter().map(|config| config.workload.keyspace());
             names.filter_map(|name| suite.cluster.keyspaces.get(name))
         });
@@ -107,7 +108,7 @@ impl Cell {
         Ok(directory)
     }
 
-    /// Returns whether `checker` should pass in `keyspace`: by the last matching prediction, or else by quorum theory.
+    /// Returns whether `checker` should pass in `keyspace`. The last matching prediction overrides [`theory`].
     pub(super) fn expected(&self, keyspace: &str, checker: &str) -> Option<Expected> {
         let theory = || theory::expected_verdict(&self.suite, keyspace, self.preset?, checker);
         let prediction = self.predictions.iter().rfind(|it| it.covers(keyspace, checker));

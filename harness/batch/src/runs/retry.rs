@@ -6,14 +6,14 @@
 use checker::{FaultWindow, Finding, Reason, Verdict};
 
 /// Whether a run with these `findings` and `faults` is unknown only because of the harness or the machine.
-/// `had_light_load` says that the tested servers had too little work to be the cause of a busy machine.
+/// `had_light_load` means that the servers had little work. If the machine was busy, they were then not the cause.
 pub(super) fn is_transient(
     findings: &[Finding],
     faults: &[FaultWindow],
     had_light_load: bool,
 ) -> bool {
     let is_environmental = |reason| match reason {
-        // A fault that never began or finished may have waited for a leader that a buggy server never elected.
+        // A fault that never began or finished may be the server's doing: it may have awaited a leader in vain.
         Reason::FaultWithoutEffect | Reason::FaultNotScheduled => faults.iter().all(|fault| {
             fault.begin.is_some()
                 && fault.incomplete().is_none()
@@ -27,8 +27,8 @@ pub(super) fn is_transient(
         && findings.iter().flat_map(Finding::reasons).all(is_environmental)
 }
 
-/// Whether `fault` had no effect by chance, and not because the server had hung. That is so if the same fault took
-/// effect later on the same nodes, or if it is a user's command, which reports its effect itself.
+/// Whether `fault` had no effect by chance, and not because the server had hung. A later success of the same fault on
+/// the same nodes proves that. A `command` fault always counts as chance, because the user's script reports its effect.
 fn missed_by_chance(fault: &FaultWindow, all: &[FaultWindow]) -> bool {
     let identity =
         |fault: &FaultWindow| (fault.kind.clone(), fault.nodes.clone(), fault.description.clone());

@@ -23,15 +23,15 @@ impl Benchmark {
             _ => format!("{} bytes", self.value_bytes),
         };
         let arrivals = if self.arrivals == Intervals::Poisson { ", Poisson arrivals" } else { "" };
-        // In a keyspace that keeps concurrent writes as siblings, a write must first read the key's causal context.
-        let contexts = match self.protocol {
+        // This protocol keeps concurrent writes as separate versions. A write first reads which ones it replaces.
+        let pre_read = match self.protocol {
             BenchProtocol::Siblings(_) => "; each write first reads its context",
             _ => "",
         };
         let steps = format!("{duration:?} after {}s of warm-up{arrivals}", warm_up.as_secs_f64());
         let parts = [
             ("connections", format!("{connections}, with at most {pipeline} in flight on each")),
-            ("load", format!("{mix} on {records} records of {values}, {distribution}{contexts}")),
+            ("load", format!("{mix} on {records} records of {values}, {distribution}{pre_read}")),
             ("steps", steps),
             ("timeout", format!("{:?}", self.timeout)),
         ];

@@ -15,11 +15,11 @@ pub(super) struct QueueGrowth {
     first_part_end: Duration,
     last_part_start: Duration,
     /// One entry for each kind of operation, because reads and writes may have separate queues.
-    by_kind: Vec<Latencies>,
+    by_kind: Vec<KindStats>,
 }
 
 #[derive(Clone, Copy, Default)]
-struct Latencies {
+struct KindStats {
     answered: u64,
     min_at_start: Option<Duration>,
     min_at_end: Option<Duration>,
@@ -30,31 +30,31 @@ impl QueueGrowth {
         QueueGrowth {
             first_part_end: duration / PARTS,
             last_part_start: duration / PARTS * (PARTS - 1),
-            by_kind: vec![Latencies::default(); Kind::SUPPORTED.len()],
+            by_kind: vec![KindStats::default(); Kind::SUPPORTED.len()],
         }
     }
 
     /// Adds a successful operation that was scheduled at `offset` after the end of the warm-up.
     #[inline]
     pub(super) fn record(&mut self, kind: Kind, offset: Duration, latency: Duration) {
-        let latencies = &mut self.by_kind[kind as usize];
-        latencies.answered += 1;
+        let stats = &mut self.by_kind[kind as usize];
+        stats.answered += 1;
         let min = match offset {
-            _ if offset < self.first_part_end => &mut latencies.min_at_start,
-            _ if offset >= self.last_part_start => &mut latencies.min_at_end,
+            _ if offset < self.first_part_end => &mut stats.min_at_start,
+            _ if offset >= self.last_part_start => &mut stats.min_at_end,
             _ => return,
         };
         *min = Some(min.map_or(latency, |earlier| earlier.min(latency)));
     }
 
-    /// Returns the growth extrapolated to the whole measured time, averaged over the kinds by their operation counts.
+    /// Returns the growth over the whole measured time. Each kind of operation is weighted by how often it occurred.
     pub(super) fn mean(&self) -> Duration {
-        let total: u64 = self.by_kind.iter().map(|latencies| latencies.answered).sum();
-        let weighted = self.by_kind.iter().filter_map(|latencies| {
-            let increase = latencies.min_at_end?.saturating_sub(latencies.min_at_start?);
-            // The two parts begin only `PARTS - 1` parts apart.
+        let total: u64 = self.by_kind.iter().map(|stats| stats.answered).sum();
+        let weighted = self.by_kind.iter().filter_map(|stats| {
+            let increase = stats.min_at_end?.saturating_sub(stats.min_at_start?);
+            // The last part begins only `PARTS - 1` parts after the first, so scale up to the whole measured time.
             let growth = increase * PARTS / (PARTS - 1);
-            Some(growth.mul_f64(latencies.answered as f64 / total as f64))
+            Some(growth.mul_f64(stats.answered as f64 / total as f64))
         });
         weighted.sum()
     }

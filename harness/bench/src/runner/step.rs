@@ -1,10 +1,11 @@
 //! Measures one *step* of a benchmark: a warm-up and then the measured time, at a fixed rate or in a closed loop.
 //!
-//! At a fixed rate (an open loop), each operation is *due* at a scheduled time, and its latency counts from then, which
-//! avoids coordinated omission. Each operation due in the measured time is counted once: as answered, as failed, or as
-//! *shed* (dropped because no connection was free within the timeout). The step waits for the last of them, because
-//! omitting the slowest would flatter the percentiles. A read that finds no record counts as failed. If the step has
-//! faults or a spike (a temporary overload), each operation also belongs to a *period*: before, during or after them.
+//! At a fixed rate (an open loop), each operation is *due* at a scheduled time. Its latency counts from then, which
+//! avoids coordinated omission. An operation is *shed* (dropped) if no connection becomes free within the timeout. Each
+//! operation due in the measured time counts as answered, failed or shed. A read that finds no record has failed. The
+//! step waits for the last operation, because omitting the slowest would flatter the percentiles.
+//!
+//! A step may have faults or a *spike* (a temporary overload). They split it into *periods*: before, during and after.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -29,11 +30,11 @@ use super::queue_growth::QueueGrowth;
 use super::stalls::{Lane, Stalls};
 use crate::definition::{Benchmark, Intervals};
 
-/// The measured time is split into intervals of about a second, each with its own histograms, but at most this many.
+/// The most intervals that the measured time is split into. Each lasts a second or more, and has its own histograms.
 const INTERVALS_MAX: u64 = 60;
-/// A node counts as unreachable once it has answered nothing for this long, if the other nodes have meanwhile
-/// answered over `SILENT_OPERATIONS_MAX` operations per node. So a low rate or a cluster-wide stall blames no node.
+/// A node counts as unreachable once it has answered nothing for this long, while the other nodes kept answering.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
+/// The others must have answered more operations than this per node. Otherwise the rate is low, or all nodes stalled.
 const SILENT_OPERATIONS_MAX: u64 = 10;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -48,17 +49,18 @@ pub(super) struct Measurement<'s> {
     cpu_time_at_start: Duration,
     next_report: Instant,
     recording: Recording,
-    /// Estimates the latencies of timed-out and shed operations, from when their *stalled* node next answers.
+    /// Estimates latencies for timed-out and shed operations, from the time at which their node next answers.
     pub(super) stalls: Stalls,
     /// For each node, when it last answered, and how many operations the whole cluster had answered by then.
     last_answers: Vec<(Instant, u64)>,
     queue_growth: QueueGrowth,
+    /// Tracks the delays that the load generator itself caused.
     delays: GeneratorDelays,
     periods: Option<PeriodTracker>,
 }
 
 impl<'s> Measurement<'s> {
-    /// Begins a step at `rate` operations per second, or as a closed loop if that is `None`.
+    /// Begins a step at `rate` operations per second, or a closed loop if `None`. `nodes` holds each node's counters.
     pub(super) fn begin(
         session: &'s BenchSession,
         operations: &'s mut Operations,
@@ -68,10 +70,10 @@ impl<'s> Measurement<'s> {
     ) -> Measurement<'s> {
         let Benchmark { warm_up, duration, arrivals, spike, .. } = session.benchmark;
         let interval_count = duration.as_secs().clamp(1, INTERVALS_MAX) as u32;
-        let (interval, first) =
-            (duration / interval_count, session.latency_log_start.elapsed() + warm_up);
+        let interval = duration / interval_count;
+        let log_offset = session.latency_log_start.elapsed() + warm_up;
         let intervals = (0..interval_count).map(|index| Interval {
-            span: first + interval * index..first + interval * (index + 1),
+            span: log_offset + interval * index..log_offset + interval * (index + 1),
             latencies: vec![Latencies::default(); Kind::SUPPORTED.len()],
         });
         let (kinds, intervals) = (Kind::names(), intervals.collect());
@@ -121,7 +123,7 @@ impl<'s> Measurement<'s> {
         self.recording.generator_busy = busy.div_duration_f64(self.start.elapsed()).max(spike_busy);
     }
 
-    /// Returns the measurements. If a node is still stalled, its operations get their wait so far as their latency.
+    /// Returns the measurements. Operations whose node has still not answered get their wait so far as their latency.
     pub(super) fn finish(mut self, now: Instant) -> Recording {
         self.recording.generator_delay = self.delays.total;
         self.recording.estimates = self.stalls.finish(now);

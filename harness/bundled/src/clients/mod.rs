@@ -1,5 +1,6 @@
-//! The clients of the bundled store. Each datatype has a *mapping*, which translates a workload's operations into
-//! RESP (Redis protocol) requests. `Siblings` is a multi-value register, whose reads return all concurrent versions.
+//! The clients of the *bundled store*, schism's own database. Each datatype has a *mapping*, which translates a
+//! workload's operations into RESP (Redis protocol) requests. A `Function` is a kind of operation, such as read or
+//! write. The datatype `Siblings` is a multi-value register, whose reads return all concurrent versions.
 
 mod mapping;
 mod objects;
@@ -22,15 +23,15 @@ use self::mapping::RespConnector;
 pub struct StoreDriver;
 
 impl Driver for StoreDriver {
-    fn supports(&self, datatype: Datatype, f: &Function) -> bool {
+    fn supports(&self, datatype: Datatype, function: &Function) -> bool {
         match datatype {
-            Datatype::Register if is_pipeline(f) || *f == Cas => true,
-            Datatype::Counter => matches!(f, Read | Add),
-            Datatype::Lock => matches!(f, Acquire | Release) || f.name() == "renew",
+            Datatype::Register if is_pipeline(function) || *function == Cas => true,
+            Datatype::Counter => matches!(function, Read | Add),
+            Datatype::Lock => matches!(function, Acquire | Release) || function.name() == "renew",
             Datatype::Register | Datatype::Siblings => {
-                matches!(f, Read | Write | Delete | ReadReplica)
+                matches!(function, Read | Write | Delete | ReadReplica)
             }
-            Datatype::Set => matches!(f, Read | Add | ReadReplica),
+            Datatype::Set => matches!(function, Read | Add | ReadReplica),
             _ => false,
         }
     }
@@ -56,7 +57,7 @@ impl Driver for StoreDriver {
     }
 }
 
-/// Whether `f` belongs to the `pipeline` workload, which sends several commands without waiting for their replies.
-fn is_pipeline(f: &Function) -> bool {
-    matches!(f.name(), "pipeline" | "observe")
+/// Whether `function` belongs to the `pipeline` workload, which sends commands without waiting for their replies.
+fn is_pipeline(function: &Function) -> bool {
+    matches!(function.name(), "pipeline" | "observe")
 }

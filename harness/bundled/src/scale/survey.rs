@@ -1,4 +1,4 @@
-//! Collects a load report from each member of a cluster of the bundled store, as input for autoscaling. It uses only
+//! Collects a load report from each member of a cluster of schism's own store, as input for autoscaling. It uses only
 //! the client protocol, so it also works with clusters that the harness did not start.
 
 use std::cmp::Reverse;
@@ -16,8 +16,8 @@ use crate::control;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Returns the newest cluster map (member list) that a node at `addresses` knows, and the load reports of its members.
-/// Fails if none of these nodes answers.
+/// Asks the nodes at `addresses` for their cluster map (member list). Returns the newest map, which has the highest
+/// epoch, and the load reports of its members. Fails if none of these nodes answers.
 pub(crate) async fn collect(
     addresses: &BTreeSet<Address>,
     options: &ConnectOptions,

@@ -5,8 +5,8 @@
 //!         ◀─ Reply to each call, Alive for each heartbeat, Status ──────
 //! ```
 //!
-//! Both ends are the same build, so the format has no version. Messages arrive in order, and the agent sends a `Status`
-//! before it replies to a `NodeCall::Request` or `NodeCall::Order`. So the status is never stale after a kill.
+//! Both ends are the same build, so the format has no version. Messages arrive in order. Before the agent replies to a
+//! call that controls the node's process or files, it sends a `Status`. So the status is never stale after a kill.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -78,11 +78,11 @@ pub(super) struct Welcome {
 pub(crate) enum FirewallCall {
     /// Creates the nftables table, without blocking anything. Partitions will never block `open_ports`.
     Install { peers: Vec<Ipv4Addr>, open_ports: BTreeSet<u16> },
-    /// Drops packets from these peers, and from no others.
+    /// Partitions the host from these peers by dropping their packets. Replaces the previous list.
     Cut(Vec<Ipv4Addr>),
     /// Returns the number of dropped packets for each peer.
     Dropped,
-    /// Drops packets of one port from these peers.
+    /// Drops packets of one port from these peers. `fault` is the number of the fault in the plan.
     BlockPort { fault: u64, port: u16, peers: Vec<Ipv4Addr> },
     /// Removes the `BlockPort` rule of the fault with this number. Returns the number of dropped packets for each peer.
     UnblockPort(u64),
@@ -93,7 +93,7 @@ pub(crate) enum FirewallCall {
 pub(crate) enum NodeCall {
     /// Writes the node's files. It must precede all other node calls.
     Create(Box<NodeSetup>),
-    /// Reads or changes the node's surroundings, such as its data directory.
+    /// Reads or changes something on the node's machine, such as its data directory.
     Request(MachineRequest),
     /// Controls the node's process, for example to start or kill it.
     Order(ProcessCommand),

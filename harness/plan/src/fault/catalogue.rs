@@ -15,7 +15,7 @@ use crate::registry;
 pub struct CatalogueEntry {
     /// Name in plans and histories. Suites accept it too.
     pub kind: &'static str,
-    /// What the fault does, and how it is healed.
+    /// What the fault does, and how it is undone.
     pub effect: &'static str,
     /// The fault's parameters, except for its start time and duration.
     pub parameters: &'static [FaultParameter],
@@ -51,13 +51,14 @@ impl FaultKind {
         let options = schema::options_schema(self, &mut generator);
         let properties = options["properties"].as_object().into_iter().flatten();
         // Leave out the keys that say when and for how long a fault runs, and keys with only one possible value.
-        let specific = properties.filter(|(name, spec)| {
+        let own_keys = properties.filter(|(name, spec)| {
             *name != "lasting"
                 && !schema::TRIGGER_KEYS.contains(&name.as_str())
                 && spec.get("const").is_none()
         });
+        // `false` sorts first, so the list begins with `nodes` and then `at-once` (how many nodes are affected).
         let nodes_first =
-            specific.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
+            own_keys.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
         let parameters = nodes_first.map(|(name, spec)| FaultParameter {
             name: name.clone().leak(),
             value_type: describe_type(spec, &generator).leak(),

@@ -23,7 +23,7 @@ pub struct ClusterLoad {
     /// The request rate, summed over all members.
     pub(crate) operations_per_second: f64,
     /// The latency that 99 % of the requests did not exceed. `None` without requests.
-    #[serde(rename = "p99_ms", serialize_with = "millis")]
+    #[serde(rename = "p99_ms", serialize_with = "as_millis")]
     pub(crate) p99: Option<Duration>,
     /// The data size of the member that stores the most.
     pub(crate) fullest_bytes: u64,
@@ -38,7 +38,7 @@ pub struct ClusterLoad {
 }
 
 #[expect(clippy::ref_option, reason = "serde passes references")]
-fn millis<S: serde::Serializer>(time: &Option<Duration>, to: S) -> Result<S::Ok, S::Error> {
+fn as_millis<S: serde::Serializer>(time: &Option<Duration>, to: S) -> Result<S::Ok, S::Error> {
     time.map(|time| (time.as_secs_f64() * 1e5).round() / 1e2).serialize(to)
 }
 
@@ -52,7 +52,7 @@ pub enum ScalingObstacle {
     Unknown(String),
 }
 
-/// The load at one time.
+/// The result of one poll, as the autoscaler sees it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Observation {
     /// The time of the poll, as an offset from an arbitrary fixed moment.
@@ -64,8 +64,8 @@ pub struct Observation {
 /// Computes rates by subtracting the members' cumulative counters at the previous poll from the current ones.
 #[derive(Debug)]
 pub struct LoadMeter {
-    /// The nodes that the autoscaler manages: it may add them to the cluster, and remove them.
     managed_nodes: BTreeSet<String>,
+    /// The time of the previous poll, and each member's cumulative latency histogram at that time.
     last_poll: Option<(Duration, BTreeMap<String, Histogram>)>,
 }
 

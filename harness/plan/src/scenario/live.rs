@@ -31,7 +31,7 @@ impl LiveRecording {
         suite
     }
 
-    /// Returns the saved scenario's duration, with a margin for slower elections and restarts than in the session.
+    /// Returns the saved scenario's time limit. A rerun may be slower, so we triple the waits and add a margin.
     fn time_limit(&self) -> Duration {
         const MARGIN: Duration = Duration::from_secs(5);
         const OTHER_STEP_ESTIMATE: Duration = Duration::from_millis(100);
@@ -44,16 +44,17 @@ impl LiveRecording {
     }
 }
 
-/// Checks the rules that span several steps, such as that only a minority of nodes is ever corrupted. To do so, it
-/// binds each fault that has such a rule to its nodes, which validates it against a suite with all `steps`.
+/// Checks the rules that span several steps, such as that only a minority of nodes is ever corrupted. `bindings` says
+/// which nodes a selector such as `leader` stands for.
 pub fn validate_across_steps(
     steps: &[ScenarioStep],
     bindings: &NodeBindings,
     suite: &Suite,
 ) -> ValidationResult {
     let faults = steps.iter().filter_map(ScenarioStep::fault);
-    let tags = [FaultTag::KeepsCorruption, FaultTag::ChangesPlacement];
-    for fault in faults.filter(|step| tags.iter().any(|tag| step.spec.has_tag(*tag))) {
+    let cross_step_tags = [FaultTag::KeepsCorruption, FaultTag::ChangesPlacement];
+    for fault in faults.filter(|step| cross_step_tags.iter().any(|tag| step.spec.has_tag(*tag))) {
+        // Besides resolving the selectors, `bind` validates the fault against this suite, which has all the steps.
         fault.bind(bindings, &with_scenario(suite, steps, DURATION_MAX))?;
     }
     Ok(())
@@ -69,15 +70,15 @@ fn with_scenario(suite: &Suite, steps: &[ScenarioStep], lasting: Duration) -> Su
 }
 
 impl Plan {
-    /// Returns the plan of an interactive session, with a cluster that supports faults with these `tags`. Its only
-    /// fault is an empty scenario, which receives the steps and has the same seed as in [`LiveRecording::to_suite`].
+    /// Returns the plan of an interactive session. Its cluster supports faults with these `tags`. Its only fault is an
+    /// empty scenario, which will receive the steps. That scenario has the same seed as in [`LiveRecording::to_suite`].
     pub fn live(suite: &Suite, seed: u64, tags: Vec<FaultTag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
         plan.faults[0].act.edit::<Scenario>(|act| act.live_tags = Some(tags));
         plan
     }
 
-    /// Returns the empty scenario, if this plan comes from [`Plan::live`].
+    /// Returns the planned injection (*act*) of the empty scenario, if this plan comes from [`Plan::live`].
     pub fn live_scenario(&self) -> Option<&ScenarioAct> {
         self.faults.first()?.act.scenario().filter(|act| act.live_tags.is_some())
     }

@@ -36,7 +36,7 @@ impl Suite {
         self.node_names().iter().map(|node| (node.clone(), self.site(node))).collect()
     }
 
-    /// Returns the nodes that a workload's clients may connect to, given its key `placement`.
+    /// Returns the nodes that a workload's clients may connect to, given the workload's `placement` setting.
     pub fn nodes_for_placement(&self, placement: &Placement) -> Vec<String> {
         match placement {
             Placement::Any | Placement::PerNode => self.client_nodes(),
@@ -49,7 +49,7 @@ impl Suite {
         }
     }
 
-    /// Returns the links between data centres with their impairment (such as delay), if the suite sets `wan`.
+    /// Returns the links between data centres (a `Grudge`, in Jepsen's terms) and their delay or loss, if `wan` is set.
     pub fn wan(&self) -> Option<ImpairAct> {
         let centres: Vec<Vec<String>> = self.cluster.datacentres.values().cloned().collect();
         Some(ImpairAct { links: Grudge::split(&centres), how: self.cluster.wan? })
@@ -82,11 +82,11 @@ impl ClusterSpec {
     }
 }
 
-/// Deals the `replicas` of a key to the data centres in turn, skipping those that have one on each node already.
+/// Assigns the `replicas` of a key to the data centres round-robin. A data centre gets at most one for each node.
 pub fn spread_replicas(datacentres: &NodesByLocation, replicas: usize) -> BTreeMap<&str, usize> {
     let rounds = datacentres.values().map(Vec::len).max().unwrap_or(0);
     let turns = (0..rounds)
-        .flat_map(|round| datacentres.iter().filter(move |centre| round < centre.1.len()));
+        .flat_map(|round| datacentres.iter().filter(move |(_, nodes)| round < nodes.len()));
     let mut counts: BTreeMap<_, _> = datacentres.keys().map(|name| (name.as_str(), 0)).collect();
     for (name, _) in turns.take(replicas) {
         *counts.entry(name).or_default() += 1;
@@ -94,7 +94,7 @@ pub fn spread_replicas(datacentres: &NodesByLocation, replicas: usize) -> BTreeM
     counts
 }
 
-/// Requires that each node is in one data centre, if there are any, and in one rack at most.
+/// Checks that no node is in two racks or data centres. If there are data centres, every node must be in one.
 pub fn validate(suite: &Suite) -> ValidationResult {
     let cluster = &suite.cluster;
     validate_locations(suite, &cluster.datacentres, yaml_path!["cluster", "datacentres"])?;

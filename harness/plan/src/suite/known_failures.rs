@@ -10,7 +10,7 @@ use workloads::WorkloadSpec;
 
 use super::{Suite, ValidationError, ValidationResult, yaml_path};
 
-/// The checkers that run for any workload. An entry's `allow-unknown`, which tolerates unknown verdicts, may name them.
+/// The checkers that run for any workload. An entry may list them in `allow-unknown`, to accept their unknown verdicts.
 const HARNESS_CHECKERS: [&str; 7] =
     ["activity", "evidence", "faults", "quiescence", "reaping", "recovery", "scaling"];
 
@@ -57,7 +57,8 @@ pub(crate) fn validate(suite: &Suite) -> ValidationResult {
     Ok(())
 }
 
-/// Validates the entries of a `schism crash-points` test without a server. It has no history, and so no anomalies.
+/// Validates the entries for a `schism crash-points` test that crashes plain commands instead of a server. Such a test
+/// has no clients, and so no anomalies. Each entry must name a `cause`: why a crash left bad files.
 pub fn validate_without_server(entries: &[KnownFailure]) -> ValidationResult {
     for (index, entry) in entries.iter().enumerate() {
         let error_at = |key: &str, message: &str| {
@@ -67,7 +68,8 @@ pub fn validate_without_server(entries: &[KnownFailure]) -> ValidationResult {
             let message = "a test without a server has no anomalies; list a `cause`";
             return Err(error_at("anomaly", message));
         }
-        entry.validate(false).map_err(|error| error_at(error.key, &error.message))?;
+        let has_custom_checkers = false;
+        entry.validate(has_custom_checkers).map_err(|error| error_at(error.key, &error.message))?;
     }
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! The client side of a run. [`Clients`] builds the workloads and their connectors; the submodules run the workers.
+//! The client side of a run. [`Clients`] holds the workloads, and gives each a *connector*, which opens its
+//! connections. The submodules run the *workers*, the tasks that send operations.
 
 pub(crate) mod abandon;
 pub mod arrivals;
@@ -34,7 +35,7 @@ pub struct Clients {
     pub nodes: BTreeMap<String, SocketAddr>,
     /// The workloads, in the order of the suite.
     pub workloads: Vec<Arc<dyn Workload>>,
-    /// The target's factory for clients. It yields a `Connector` for each workload, which connects clients to nodes.
+    /// Creates the connectors for the database under test.
     pub(crate) driver: Arc<dyn Driver>,
     /// Whether the clients are schism's own. Others might ignore their timeout, so `BoundedConnector` enforces it.
     pub(crate) are_built_in: bool,
@@ -65,7 +66,7 @@ impl Clients {
         }
     }
 
-    /// Returns the addresses by node number. The stable sort by name length moves n10 behind n2.
+    /// Returns the addresses in the order of node numbers. Sorting by name length puts n10 after n2.
     fn addresses(&self) -> Vec<SocketAddr> {
         self.nodes.iter().sorted_by_key(|(name, _)| name.len()).map(|(_, it)| *it).collect()
     }
@@ -75,9 +76,9 @@ impl Clients {
         self.with_hard_timeout(workloads::connector(workload, &*self.driver, &self.addresses()))
     }
 
-    /// Some external clients share one process; holding the returned connector keeps it alive. Returns `None` unless
-    /// all workloads are registers or sets: other clients may hold locks or messages, so their process must be able to
-    /// end.
+    /// The clients of some external adapters share one process, which stays alive while the caller holds the result. We
+    /// do this only if all workloads are registers or sets, and otherwise return `None`. Other clients may hold locks
+    /// or messages, so their process must be able to end.
     pub(crate) fn keep_process_alive(&self) -> Option<Arc<dyn Connector>> {
         let mut datatypes = self.workloads.iter().map(|workload| workload.describe().datatype);
         let is_stateless = datatypes.all(|it| matches!(it, Datatype::Register | Datatype::Set));
@@ -98,8 +99,7 @@ impl Clients {
         if self.are_built_in { connector } else { Arc::new(BoundedConnector(connector)) }
     }
 
-    /// Waits until a client of each workload can connect. Fails after `timeouts.startup`, as the run would test
-    /// nothing.
+    /// Waits until a client of each workload can connect. Fails once `startup_timeout` has passed.
     pub(crate) async fn await_connectable(&self) -> Result<()> {
         let mut longest = Duration::ZERO;
         let deadline = Instant::now() + self.startup_timeout;
@@ -134,12 +134,12 @@ impl Clients {
 
 /// Whether the verdict on `workload` is unknown unless every replica answers its final reads.
 pub(crate) fn needs_all_replicas(workload: &dyn Workload) -> bool {
-    let checkers = workload.checkers(1, &Budget::default());
+    let checkers = workload.checkers(/* replicas */ 1, &Budget::default());
     workload.describe().operations.contains(&Function::ReadReplica)
         && checkers.iter().any(|checker| checker.needs().replicas != ReplicaReads::Optional)
 }
 
-/// Returns the final reads and transactions of `workload`, except for the reads of each node's own copy.
+/// Returns the transactions that read the data of `workload` at the end of a run, as an ordinary client would.
 pub(crate) fn final_transactions(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
     workload.final_reads().map_or_default(|reads| reads.transactions(history))
 }

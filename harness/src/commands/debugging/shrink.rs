@@ -71,12 +71,12 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let out = recorded.absolute_path(&out)?;
     if arguments.out.is_some() {
         let guard = OutputGuard::new([&arguments.directory, &recorded.plan_file()]);
-        let is_shrunk = || search::shrink::is_shrunk_plan(&out);
+        let is_earlier_result = || search::shrink::is_shrunk_plan(&out);
         guard
-            .check_overwrite("--out", &out, "an earlier result of shrink", is_shrunk)
+            .check_overwrite("--out", &out, "an earlier result of shrink", is_earlier_result)
             .map_err(Failure::usage)?;
     }
-    // The plan in a bundle (an archive of a run) names its files relative to the bundle's directory.
+    // The run may come from a bundle (an archive). Its plan then has paths relative to the unpacked directory.
     let _dir_guard = recorded.enter_working_dir()?;
     let plan = recorded.plan()?;
     let default_limit = Duration::from_mins(2) + plan.workload_duration() * 10;
@@ -91,12 +91,12 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     };
     let anomaly = AnomalyFilter { checker: arguments.checker.as_deref(), signature: None };
     let result = shrinker.run(plan, &directory, anomaly, &print_error);
-    let SmallestPlan { plan, signature, rate } = result.map_err(|error| {
+    let SmallestPlan { plan, signature, rate: failure_rate } = result.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
     let (size, faults) = (describe_operations(&plan), describe_faults(&plan));
     print_text(&format!("{signature}: {size}, {faults}, in {:.0?}", start.elapsed()))?;
-    print_text(&format!("Fails   in {rate}"))?;
+    print_text(&format!("Fails   in {failure_rate}"))?;
     print_text(&format!("Plan    {}", out.display()))?;
     let network_flag = arguments.network_mode.as_argument();
     let repeat = format!("{} replay {}{}", program_name(), shell_word(&out), network_flag);
@@ -108,9 +108,10 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         let copy = reporter.create_output_dir(&default_runs_dir())?.join("smallest.yaml");
         batch::write_yaml(&plan, &copy).map_err(Failure::harness)?;
     }
-    // The reported test case is the shrinking itself, so it is valid although the plan fails.
-    let (case_name, valid) = (format!("reproduces {signature}"), Verdict::of(false, &[]));
-    let case = reporter.new_case(&plan.suite.suite, &case_name, valid);
-    reporter.add(Run { details: format!("{size}, {faults}; fails in {rate}"), repeat, ..case });
+    // The report has one test case, which says that shrinking succeeded. So it is valid, although the plan fails.
+    let (suite_name, case_name) = (&plan.suite.suite, format!("reproduces {signature}"));
+    let case = reporter.new_case(suite_name, &case_name, Verdict::Valid);
+    let details = format!("{size}, {faults}; fails in {failure_rate}");
+    reporter.add(Run { details, repeat, ..case });
     Ok(0)
 }

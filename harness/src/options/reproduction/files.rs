@@ -11,7 +11,7 @@ use vm::Recording;
 use super::{RecordedRun, RecordedRunKind, missing_state_error};
 
 impl RecordedRun {
-    /// Returns the bundle's name: `SUITE-SEED`, or `SUITE-SEED-cause-N` for a crash state.
+    /// Returns the bundle's name, `SUITE-SEED`. For a crash state, the name of its directory is appended.
     pub(crate) fn bundle_name(&self) -> Result<String, Failure> {
         let (suite, seed) = self.suite_and_seed()?;
         let name = format!("{}-{seed}", suite.replace('/', "-"));
@@ -28,7 +28,7 @@ impl RecordedRun {
         SecretScanner::new(&self.path).map_err(Failure::usage)
     }
 
-    /// Collects the run's files, those at the absolute paths `includes`, and, if `with_recording`, the QEMU recording.
+    /// Returns a bundle of the run's files. `includes` are the absolute paths of further files to add.
     pub(crate) fn to_bundle(
         &self,
         includes: &[PathBuf],
@@ -39,6 +39,7 @@ impl RecordedRun {
             RecordedRunKind::Plan | RecordedRunKind::Recording => {
                 Bundle::collect(&directory, includes).map_err(Failure::usage)?
             }
+            // An older bundle holds only the report of a crash state, without its files.
             RecordedRunKind::CrashState(None) => return Err(missing_state_error()),
             RecordedRunKind::CrashState(Some(_)) if with_recording => {
                 bail_usage!("a crash state replays without --recording");

@@ -1,5 +1,5 @@
-//! Opens a path as a `RecordedRun`. It detects whether the path is a plan, a run directory, a QEMU recording or a
-//! crash state (the files left by a simulated crash), and unpacks bundles (archives from `schism bundle`).
+//! Opens the path given to a command such as `schism replay`. It may be a plan, a run directory, a QEMU recording, or a
+//! *crash state* (the files left by a simulated crash). A *bundle* is an archive of one, and is unpacked first.
 
 use std::path::Path;
 use std::{env, fs};
@@ -7,7 +7,7 @@ use std::{env, fs};
 use anyhow::{Context, Result, bail};
 use crash::{SavedState, SubjectSpec};
 use results::{Bundle, RunDirectory};
-use search::crash_points::server::NETWORK_MODE;
+use search::crash_points::server::NETWORK_MODE as CRASH_MARKER;
 use store_cli::Failure;
 use tempfile::TempDir;
 use vm::Recording;
@@ -23,7 +23,7 @@ pub(crate) enum UnpackLocation<'a> {
 }
 
 impl RecordedRun {
-    /// Whether `path` is a run of schism (even one with files withheld from upload), a crash state or a bundle.
+    /// Whether `path` is a run, a crash state or a bundle. A run counts even if files were withheld from a CI upload.
     pub(crate) fn exists_at(path: &Path) -> bool {
         Bundle::is_archive(path)
             || Bundle::run_dir_in(path).is_some()
@@ -48,12 +48,13 @@ impl RecordedRun {
         let run = RunDirectory::open(Bundle::run_dir_in(path).as_deref().unwrap_or(path))?;
         let kind = if SavedState::is_in(run.path()) {
             let state = SavedState::read(run.path())?;
+            // The crashed program was a list of user commands. Register their secrets, so that output masks them.
             if let SubjectSpec::Commands(commands, _) = &state.subject {
                 secrets::add_document(&serde_yaml::to_value(commands)?);
             }
             RecordedRunKind::CrashState(Some(Box::new(state)))
-        // An older bundle has only the report of a crash state. It is recognized by its special `network_mode` value.
-        } else if results::load_info(&run).is_ok_and(|info| info.network_mode == NETWORK_MODE) {
+        // Older bundles hold only the report of a crash state, without its files. A special `network_mode` marks them.
+        } else if results::load_info(&run).is_ok_and(|info| info.network_mode == CRASH_MARKER) {
             RecordedRunKind::CrashState(None)
         } else if Recording::is_in(run.path()) {
             RecordedRunKind::Recording
@@ -61,7 +62,7 @@ impl RecordedRun {
             ensure_single_run(&run)?;
             RecordedRunKind::Plan
         };
-        // Symlinks are resolved now, because `latest` may soon point to another run.
+        // Resolve symlinks now, because the link `runs/latest` may soon point to another run.
         let path = run.path().canonicalize()?;
         Ok(RecordedRun { kind, path, bundle: Bundle::root_of(&run), _temporary: None })
     }
@@ -88,7 +89,7 @@ impl RecordedRun {
 
     fn open_plan(path: &Path) -> Result<RecordedRun> {
         let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-        // The plan file of a crash state opens the saved state: rerunning the plan would crash at another point.
+        // If this plan belongs to a crash state, open that state. Rerunning the plan would crash at another point.
         if let Some(parent) = path.parent().filter(|dir| RecordedRun::exists_at(dir))
             && let state @ RecordedRun { kind: RecordedRunKind::CrashState(_), .. } =
                 RecordedRun::open_directory(parent)?

@@ -1,9 +1,10 @@
-//! Decides which *final reads* (the reads after all faults and clients have stopped) to send, and when to stop. The
-//! decision is a pure function of the plan and the history. Checkers say which data the reads must return, and by what
-//! deadline. A *round* sends one workload's reads to each node. A *stage* repeats rounds of one kind until they return
-//! that data or the deadline passes. The stages are, in order:
+//! Decides which *final reads* to send after all faults and clients have stopped, and when to stop reading. The
+//! decision is a pure function of the plan and the history. A *note* is a history entry that the harness writes.
 //!
-//! 1. *Local* reads return a node's own copy. Some targets serve them only in *isolation* (partitioned from all nodes).
+//! Checkers say which data the reads must return, and by what deadline. A *round* sends one workload's reads to each
+//! node. A *stage* repeats rounds of one kind until they return that data or the deadline passes. The stages are:
+//!
+//! 1. *Local* reads return a node's own copy. Some targets need the node in *isolation* (partitioned) for that.
 //! 2. The *comparison* checks that the nodes give equal replies. After it, the rule records whether they converged.
 //! 3. *Ordinary* reads are those that clients send. They come later because they may trigger read repair.
 //! 4. Final *transactions* read the data of transactional workloads, and the *drain* empties queues and logs.
@@ -46,13 +47,14 @@ const STAGES: &[RoundKind] = &[
     RoundKind::Transactions,
     RoundKind::Drain,
 ];
-/// The stages that show whether replicas have converged.
+/// The stages that show whether replicas have converged: local reads and the comparison.
 const CONVERGENCE_STAGES: &[RoundKind] = STAGES.split_at(2).0;
 
 /// Decides the final reads of all workloads of a plan.
 pub struct FinalReadRule<'p> {
     plan: &'p Plan,
     pub(super) workloads: Vec<CheckedWorkload>,
+    /// How the target serves local reads in isolation, or `None` if they need no isolation.
     isolated_reads: Option<IsolatedRead>,
     has_repair: bool,
     /// Whether to drain queues and logs. It is false if the server will be crashed again and must keep its messages.
@@ -69,7 +71,7 @@ pub struct CurrentTime {
 }
 
 pub(crate) enum FinalReadAction {
-    /// Record the note (history entry) that announces each round, and send its reads.
+    /// Record the note that announces each round, and send its reads.
     Read(Vec<RoundRequest>),
     /// Partition the nodes from each other for local reads, or reconnect them, and record that.
     Isolate(ReadIsolation),
@@ -84,7 +86,7 @@ pub(crate) enum FinalReadAction {
 
 /// A request to send one round of one workload's reads.
 pub struct RoundRequest {
-    /// The index of the workload.
+    /// The workload's position in the suite.
     pub workload_index: usize,
     /// The note that announces the round in the history.
     pub round: Round,
@@ -93,8 +95,8 @@ pub struct RoundRequest {
     pub(crate) nodes: Vec<String>,
     /// The nodes that are no longer asked because they stayed silent, each with the error to record for its reads.
     pub(crate) skipped_nodes: BTreeMap<String, String>,
-    /// The nodes that may lag or that clients never use. Their ordinary reads are recorded as local reads, which only
-    /// checkers of the final state see. Each value is put in the `version` field of those events, to mark them.
+    /// Some nodes may lag, or are never used by clients, so a stale reply from them is no violation. Their ordinary
+    /// reads are recorded as local reads. This maps each such node to a marker for the `version` field of those events.
     pub(crate) replica_read_markers: BTreeMap<String, &'static str>,
 }
 
@@ -123,17 +125,16 @@ struct RuleContext<'a> {
     /// The state of the cluster when the final reads began.
     cluster_state: FinalReadsBegin,
     deadlines: Deadlines,
-    /// How the target serves local reads in isolation, or `None` if they need no isolation.
     isolated_reads: Option<IsolatedRead>,
     isolations: Vec<Isolation>,
-    /// When the latest repair ended. `None`: the replicas must converge without one.
+    /// When the latest repair ended, or `None` if the replicas must converge without a repair.
     repaired_at: Option<u64>,
-    /// Whether the replicas have converged. `None`: the final reads have yet to show that.
+    /// Whether the replicas have converged, or `None` while that is undecided.
     has_converged: Option<bool>,
 }
 
 impl<'p> FinalReadRule<'p> {
-    /// Creates the rule for `plan`. *Requires* that `history` contains all configuration changes of the run.
+    /// Creates the rule for `plan`. Faults may have reconfigured the cluster, and `history` must contain all of that.
     pub fn new(plan: &'p Plan, history: &History) -> FinalReadRule<'p> {
         let suite = configuration::at_end(plan, history).applied_to(&plan.suite);
         let workloads =
