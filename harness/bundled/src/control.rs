@@ -84,7 +84,7 @@ pub(crate) async fn info(node: impl Into<Endpoint>, timeout: Duration) -> Result
     Ok(String::from_utf8_lossy(&text).into_owned())
 }
 
-/// Returns the name and Merkle root of each replica set (nodes that share keys) that the node belongs to.
+/// A replica set is a group of nodes that store the same keys. Returns (name, Merkle root) for each set of this node.
 pub async fn merkle_roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, String)>> {
     let Reply::Array(rows) = request(node, &["KV.ROOTS"], timeout).await? else {
         bail!("KV.ROOTS did not return a list")

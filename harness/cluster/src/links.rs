@@ -1,7 +1,8 @@
 //! Applies network faults to the links between nodes: partitions, impairments (such as delay or loss), blocked ports,
 //! and *holds*, which queue packets until the fault heals. A `Grudge` (Jepsen's term) is a set of directed links.
-//! Nodes talk through network namespaces, between remote hosts, or through *relays*: TCP proxies on loopback, which
-//! cannot drop packets and hold data back instead. The parameter `fault` is always the number of a fault in the plan.
+//!
+//! Nodes run in local network namespaces, on remote hosts, or behind *relays*, which are TCP proxies on loopback.
+//! A relay cannot drop packets, so it simulates a partition by holding data back.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +24,7 @@ const FENCE: u64 = u64::MAX;
 /// The reserved fault number for isolating all replicas from each other, so that each serves reads from its own data.
 const READ_ISOLATION: u64 = u64::MAX - 1;
 
-/// The network of a cluster. Each change belongs to a numbered fault, and the changes of all faults add up.
+/// The network of a cluster. `fault` is always a fault's number in the plan. Overlapping faults all apply at once.
 pub struct Links {
     /// The namespaces, relays or hosts that carry the packets.
     pub network: Network,
@@ -60,7 +61,7 @@ impl Links {
         self.apply_impairments()
     }
 
-    /// Queues the packets of `links` until the fault heals. On relays this is a partition, which holds data back.
+    /// Queues the packets of `links` until the fault heals. Relays do the same for a partition, so they use that.
     pub fn queue_packets(&mut self, fault: u64, links: &Grudge) -> Result<()> {
         if !matches!(self.network, Network::Namespaces(_)) {
             return self.partition(fault, links);
@@ -97,7 +98,7 @@ impl Links {
                     hosts.call_firewall(node, FirewallCall::BlockPort { fault, port, peers })
                 }
                 _ => self.get_or_install_firewall(node).and_then(|firewall| {
-                    Ok(firewall.block_port(fault, port, &peers, /* is_leased */ false)?)
+                    Ok(firewall.block_port(fault, port, &peers, /* expires */ false)?)
                 }),
             };
             result.with_context(|| format!("failed to block port {port} of {node}"))?;
@@ -124,15 +125,15 @@ impl Links {
     }
 
     fn get_or_install_firewall(&mut self, node: &str) -> Result<&mut Firewall> {
-        let Network::Namespaces(fabric) = &self.network else {
+        let Network::Namespaces(namespaces) = &self.network else {
             bail!("relays have no packet filter")
         };
-        let address = fabric.address(node);
+        let (address, peers, open_ports) = (namespaces.address(node), [], BTreeSet::new());
         Ok(match self.firewalls.entry(node.to_owned()) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
                 let installed =
-                    fabric.within(node, || Firewall::install(address, &[], &BTreeSet::new()))?;
+                    namespaces.within(node, || Firewall::install(address, &peers, &open_ports))?;
                 entry.insert(installed.context("a packet filter for one node needs Linux 5.13")?)
             }
         })
@@ -145,8 +146,8 @@ impl Links {
         address
     }
 
-    /// Partitions each `fenced` node from the rest of `all`, and lifts the other fences within `all`. Clients still
-    /// reach fenced nodes, and fences outside `all` remain.
+    /// Partitions each `fenced` node from the other nodes in `all`. Clients can still reach it. This replaces earlier
+    /// fences among the nodes in `all`, and leaves the fences of other nodes in place.
     pub fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
         let mut grudge = Grudge::isolate_each(fenced, all);
         for (from, to) in self.faults.partitions.get(&FENCE).into_iter().flat_map(Grudge::pairs) {

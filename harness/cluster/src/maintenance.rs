@@ -1,5 +1,5 @@
-//! Operator actions that faults perform on nodes: graceful stops, swapping data directories, and watched restarts. A
-//! restarted node either accepts its data directory (its *disk*), or *refuses* it by exiting with an error code.
+//! Actions that faults perform as an operator would: stop a node gracefully, swap data directories, or start a node and
+//! see if it comes up. A node may *refuse* its *disk* (its data directory), which means that it exits with an error.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,7 +39,7 @@ impl Cluster {
         join_all(stops).await.into_iter().collect()
     }
 
-    /// Sets the nodes that the fault with number `fault` may cause to exit. Their next exit does not count as a crash.
+    /// Declares that fault number `fault` may make exactly these nodes exit. Their next exit does not count as a crash.
     pub fn allow_exit(&mut self, fault: u64, names: &[String]) {
         for (name, node) in &mut self.nodes {
             node.faults_allowing_exit.remove(&fault);
@@ -95,7 +95,7 @@ async fn await_start_outcome(node: &mut Node, deadline: Instant) -> Result<Start
     while Instant::now() < deadline {
         match node.poll_exit()? {
             Some(exit) if is_error_exit(exit) => {
-                node.is_started = false;
+                node.is_started = false; // Keeps this exit from being reported as a crash.
                 return Ok(StartOutcome::Refused(node.log_excerpt()));
             }
             Some(_) => return Ok(StartOutcome::Unknown),

@@ -6,6 +6,7 @@ use plan::suite::require_distinct_nodes;
 
 use super::prelude::*;
 
+// The macro adds the options of every fault, such as `nodes` and `at_once`. `selector` marks keys that name nodes.
 fault_options! {
     /// Parameters of held traffic.
     pub struct HoldSpec {
@@ -48,7 +49,7 @@ impl HoldAct {
 
 /// The state of one active `hold` fault.
 pub struct Hold {
-    /// The directed links whose packets are queued. As in Jepsen, a `Grudge` lists whom each node cannot hear from.
+    /// The links whose packets are queued. `Grudge` is Jepsen's term for a set of directed links.
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.
     counters_at_start: PacketQueueCounts,
@@ -67,7 +68,7 @@ impl Fault for Hold {
         evidence: "packets held",
         example: "hold: { direction: inbound, every: 2s, lasting: 1s }",
         tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts, FaultTag::NeedsOneMachine],
-        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
+        // `schism explore`, the random search for failures, picks from these: (label, weight, options in YAML).
         explore_presets: &[("held traffic", 1, "every: 700ms, lasting: 1400ms")],
         ..FaultInfo::DEFAULT
     };
@@ -86,7 +87,8 @@ impl Fault for Hold {
 
     fn draw(spec: &HoldSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let nodes = shuffled(&candidates(spec, cx.suite), rng);
-        let acts = nodes.iter().take(spec.at_once.count_among(nodes.len())).map(|node| {
+        let victim_count = spec.at_once.count_among(nodes.len());
+        let acts = nodes.iter().take(victim_count).map(|node| {
             let peers = peers(spec, cx.suite, node);
             cx.for_whole_window(HoldAct { node: node.clone(), peers, direction: spec.direction })
         });
@@ -130,11 +132,10 @@ impl Nemesis for Hold {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let links = cx.cluster.links();
-        let queued =
-            links.queue_counts(&self.links)?.queued.saturating_sub(self.counters_at_start.queued);
+        let at_start = self.counters_at_start;
+        let queued = links.queue_counts(&self.links)?.queued.saturating_sub(at_start.queued);
         links.heal(cx.fault)?;
-        let dropped =
-            links.queue_counts(&self.links)?.dropped.saturating_sub(self.counters_at_start.dropped);
+        let dropped = links.queue_counts(&self.links)?.dropped.saturating_sub(at_start.dropped);
         cx.evidence.set_effective(queued > 0);
         cx.evidence.note("packets held", queued);
         if dropped > 0 {

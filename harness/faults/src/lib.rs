@@ -1,5 +1,5 @@
-//! The faults that a suite (a test definition) can inject, and the interface for adding your own: [`CustomFault`]. An
-//! *act* is one injection of a fault. It is drawn from the seed, and stored in the *plan*, the schedule of one run.
+//! The faults that a suite (a test definition) can inject, and the interface for adding your own: [`CustomFault`].
+//! Before a run, its seed decides each injection, such as "kill n2". This is an *act*, and the run's *plan* lists them.
 //!
 //! To add a built-in fault:
 //!

@@ -9,17 +9,17 @@ use plan::fault::members::require_majority_without;
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// One planned injection (an *act*). It lists candidates, and the run picks one pair when the fault begins.
+/// One planned replacement. It only lists candidates, because the members are not known until the fault begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Replacement {
     /// The candidates for the member that is killed and loses its disk. The first that can be replaced is chosen.
     pub lost: Vec<String>,
-    /// The candidates for the replacement. The first spare with which all keys keep their replica count is chosen.
+    /// The candidates to take its place. The first spare that leaves every key with enough replicas is chosen.
     pub by: Vec<String>,
 }
 
-impl_affected!(Replacement.lost);
+impl_affected!(Replacement.lost); // Declares which field names the affected nodes.
 
 /// The `replace` fault.
 pub struct Replace;
@@ -40,7 +40,7 @@ impl Fault for Replace {
         node_selection: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
-        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
+        // `schism explore`, the random search for failures, picks from these: (label, weight, options in YAML).
         explore_presets: &[("replace", 12, "at: 500ms, lasting: 6s")],
     };
 
@@ -57,20 +57,21 @@ impl Fault for Replace {
         })
     }
 
+    /// Picks the member and the spare when the fault begins. The result has exactly one node in each list.
     fn narrow_to_eligible(
         act: &Replacement,
         members: &MembershipSnapshot,
     ) -> Result<Replacement, String> {
-        let Replacement { lost, by } = act;
-        members.first_spare(by)?; // Fails with a specific reason if there is no spare at all.
+        let Replacement { lost, by: successors } = act;
+        members.first_spare(successors)?; // Fails with a specific reason if there is no spare at all.
         members.available_members(lost).next().ok_or("no member can be lost now")?;
-        let spares = by.iter().filter(|node| members.spares.contains_key(*node));
+        let spares = successors.iter().filter(|node| members.spares.contains_key(*node));
         let mut pairs = members.available_members(lost).cartesian_product(spares);
-        let (lost, by) = pairs.find(|(lost, by)| members.can_replace(lost, by)).ok_or(
+        let (lost, spare) = pairs.find(|(lost, spare)| members.can_replace(lost, spare)).ok_or(
             "each spare node has weight 0 or is in another data centre, so too few would hold keys",
         )?;
         require_majority_without(members.weights.keys(), slice::from_ref(lost))?;
-        Ok(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] })
+        Ok(Replacement { lost: vec![lost.clone()], by: vec![spare.clone()] })
     }
 
     fn describe_act(act: &Replacement) -> ActInfo {

@@ -1,18 +1,18 @@
 //! The `wipe` fault: kills a node, deletes its data, and restarts it with an empty directory when the fault ends.
 //!
-//! A write on two replicas survives the loss of one disk, but not of a second one before the first node has *caught
-//! up*: copied its data back from other replicas. So the scheduler delays a wipe while another is unfinished, or while
-//! any node reports that it has not caught up. A wipe that is still delayed at its planned end is cancelled.
+//! A wiped node must *catch up*: copy its data back from other replicas. A second wipe before then could destroy the
+//! last copy of a write. So the scheduler delays a wipe until the previous one is over and no node reports that it is
+//! still catching up. If the wipe's planned end passes meanwhile, the wipe is cancelled.
 //!
 //! A killed, paused or partitioned node does not delay a wipe, because its acknowledged writes are still on its disk.
 
 use super::prelude::*;
 
-/// The state of one active `wipe` fault. Its act (planned injection) is the name of the node.
+/// Carries out one wipe. The plan stores only the node's name for it, as the `Act` type below.
 pub struct Wipe {
     node: String,
     /// Whether this fault killed the node, and must start it again.
-    has_killed: bool,
+    has_killed_node: bool,
 }
 
 impl Fault for Wipe {
@@ -30,7 +30,7 @@ impl Fault for Wipe {
         example: "wipe: { every: 4s, lasting: 500ms }",
         node_selection: NodeSelection::ONE_DISK,
         tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk],
-        // The configurations that `schism explore` picks from: (label, relative frequency, options in YAML).
+        // `schism explore`, the random search for failures, picks from these: (label, weight, options in YAML).
         explore_presets: &[("lost disk", 6, "every: 1200ms, lasting: 300ms")],
         ..FaultInfo::DEFAULT
     };
@@ -44,15 +44,15 @@ impl Fault for Wipe {
     }
 
     fn nemesis(node: String) -> Wipe {
-        Wipe { node, has_killed: false }
+        Wipe { node, has_killed_node: false }
     }
 }
 
 #[async_trait]
 impl Nemesis for Wipe {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        self.has_killed = kill_node(&mut cx, &self.node).await?;
-        if self.has_killed {
+        self.has_killed_node = kill_node(&mut cx, &self.node).await?;
+        if self.has_killed_node {
             let erased = cx.cluster.disk(&self.node)?.erase()?;
             cx.evidence.set_effective(erased.files > 0);
             cx.evidence.note("files removed", erased.files);
@@ -63,7 +63,7 @@ impl Nemesis for Wipe {
 
     /// Starts the node again. The fault counts as effective only if it removed files and the directory is still empty.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        if !self.has_killed {
+        if !self.has_killed_node {
             return Ok(Healed::Over);
         }
         let entries = cx.cluster.disk(&self.node)?.count_entries()?;

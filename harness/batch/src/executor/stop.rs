@@ -15,7 +15,7 @@ const FORCED_EXIT_CODE: i32 = 255;
 /// Signals within this time count as one, because some programs signal a process and then its group.
 const DEBOUNCE: Duration = Duration::from_secs(1);
 
-static SIGNALS: AtomicU8 = AtomicU8::new(0);
+static SIGNAL_COUNT: AtomicU8 = AtomicU8::new(0);
 
 /// The error of work that was cancelled before it finished, with the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,7 +33,7 @@ pub enum Cancelled {
 
 /// Returns how many signals have arrived since `watch_signals`.
 pub fn signal_count() -> u8 {
-    SIGNALS.load(Relaxed)
+    SIGNAL_COUNT.load(Relaxed)
 }
 
 /// Counts SIGINT and SIGTERM from now on, instead of being killed by them.
@@ -43,7 +43,7 @@ pub(crate) fn watch_signals() -> Result<()> {
     let mut watch = Box::pin(async {
         interrupted().await;
         for count in 1..=2 {
-            SIGNALS.store(count, Relaxed);
+            SIGNAL_COUNT.store(count, Relaxed);
             let counted_at = Instant::now();
             // Wait for the next signal that arrives after the debounce time.
             while counted_at.elapsed() < DEBOUNCE {

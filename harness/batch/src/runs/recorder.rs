@@ -1,6 +1,5 @@
-//! Saves this process's command line and results (its *invocation*) to `batch.json` (the *record*) as they change.
-//!
-//! The record is first saved as unfinished as soon as its directory is known, so a killed command leaves a trace.
+//! Keeps `batch.json` (the *record*) up to date with this process's *invocation*: its command line and its results.
+//! The record is first saved, marked as unfinished, once its directory is known. So even a killed command leaves one.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf, absolute};
@@ -19,7 +18,7 @@ pub struct BatchRecorder {
     pub invocation: Invocation,
     /// The directory given by `--results`, and the lock on it. It gets the record and its JUnit and Markdown reports.
     results_dir: Option<(Location, File)>,
-    /// The directory that the command creates for its other files, such as a sweep's runs. It gets the record too.
+    /// The directory that the command creates for its other output, such as its runs. It gets a copy of the record.
     output_dir: Option<Location>,
 }
 
@@ -34,6 +33,7 @@ impl Location {
         Ok(Location { as_given: path.to_owned(), absolute: absolute(path)? })
     }
 
+    /// Returns the path as given if it still leads to the same directory, and otherwise the absolute path.
     fn path(&self) -> &Path {
         let is_same = absolute(&self.as_given).is_ok_and(|path| path == self.absolute);
         if is_same { &self.as_given } else { &self.absolute }
@@ -57,18 +57,16 @@ impl BatchRecorder {
     pub fn use_output_dir(&mut self, directory: &Path) -> Result<()> {
         self.output_dir = Some(Location::new(directory)?);
         self.save()?;
-        for report in BatchRecord::RECORD_AND_REPORT_FILES
-            .into_iter()
-            .filter(|&name| name != BatchRecord::FILE)
-        {
+        let files = BatchRecord::RECORD_AND_REPORT_FILES.into_iter();
+        for report in files.filter(|&name| name != BatchRecord::FILE) {
             let _ = fs::remove_file(directory.join(report));
         }
         Ok(())
     }
 
     /// Records which shard of a `schism explore` search this process runs.
-    pub fn set_exploration(&mut self, part: ExplorationShard) -> Result<()> {
-        self.invocation.exploration = Some(part);
+    pub fn set_exploration(&mut self, shard: ExplorationShard) -> Result<()> {
+        self.invocation.exploration = Some(shard);
         self.save()
     }
 
@@ -97,21 +95,21 @@ impl BatchRecorder {
     }
 
     fn record_in(&self, directory: &Path) -> BatchRecord {
-        // The directory is recorded unless the invocation is a batch, which runs a selection of suites and seeds.
+        // A *batch* runs a selection of suites and seeds. Its runs' paths follow from those, so it needs no directory.
         let directory = (!self.invocation.is_batch()).then(|| directory.to_owned());
-        let calls = vec![Invocation { directory, ..self.invocation.clone() }];
-        BatchRecord { calls, ..BatchRecord::default() }
+        let invocations = vec![Invocation { directory, ..self.invocation.clone() }];
+        BatchRecord { calls: invocations, ..BatchRecord::default() }
     }
 
     /// Saves the record in both directories, and the reports only in the results directory.
     pub(super) fn save(&self) -> Result<()> {
-        self.save_with_reports(|_| false)
+        self.save_with_reports(/* wanted */ |_| false)
     }
 
     /// Saves the record and its reports. The output directory gets only the reports whose path is `wanted`.
     pub fn save_with_reports(&self, wanted: impl Fn(&Path) -> bool) -> Result<()> {
         if let Some(directory) = self.results_dir() {
-            self.record_in(directory).save(directory, |_| true)?;
+            self.record_in(directory).save(directory, /* wanted */ |_| true)?;
         }
         if let Some(directory) = self.output_dir.as_ref().map(Location::path) {
             let wanted = |name: &str| name == BatchRecord::FILE || wanted(&directory.join(name));

@@ -11,8 +11,8 @@ use plan::suite::{DURATION_MAX, Moment, OPEN_LOOP_RATE_MAX, Rate};
 use plan::words::duration_or_seconds;
 use serde::Deserialize;
 
-/// The minimum length of each part of the benchmark: before, during and after the spike.
-const PART_MIN: Duration = Duration::from_secs(1);
+/// The minimum length of each phase of the benchmark: before, during and after the spike.
+const PHASE_MIN: Duration = Duration::from_secs(1);
 
 /// An interval in which the request rate is raised to `rate` operations per second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -46,33 +46,33 @@ impl Spike {
         self.at..self.at.saturating_add(self.lasting)
     }
 
-    /// Returns how many operations the spike adds to a benchmark at the rate `base`.
-    pub(crate) fn extra_operations(&self, base: u32) -> f64 {
-        f64::from(self.rate.saturating_sub(base)) * self.lasting.as_secs_f64()
+    /// Returns how many operations the spike adds to a benchmark that runs at `base_rate`.
+    pub(crate) fn extra_operations(&self, base_rate: u32) -> f64 {
+        f64::from(self.rate.saturating_sub(base_rate)) * self.lasting.as_secs_f64()
     }
 
     /// Returns the request rate as a function of time, starting with the warm-up.
-    pub(crate) fn rate_schedule(&self, base: u32, warm_up: Duration) -> Rate {
-        const RAMP: Duration = Duration::from_nanos(1);
+    pub(crate) fn rate_schedule(&self, base_rate: u32, warm_up: Duration) -> Rate {
+        const RAMP: Duration = Duration::from_nanos(1); // So short that the rate jumps.
         let Range { start, end } = self.span();
-        let points =
-            [(start, base), (start + RAMP, self.rate), (end, self.rate), (end + RAMP, base)];
+        let (base, peak) = (base_rate, self.rate);
+        let points = [(start, base), (start + RAMP, peak), (end, peak), (end + RAMP, base)];
         Rate::Ramp(BTreeMap::from(points.map(|(at, rate)| (Moment(warm_up + at), rate.into()))))
     }
 
-    /// Returns why the spike does not fit a benchmark with the rate `base` and this `duration`.
-    pub(super) fn validation_error(&self, base: u32, duration: Duration) -> Option<String> {
-        if self.rate <= base || f64::from(self.rate) > OPEN_LOOP_RATE_MAX {
+    /// Returns why the spike does not fit a benchmark with this `base_rate` and `duration`.
+    pub(super) fn validation_error(&self, base_rate: u32, duration: Duration) -> Option<String> {
+        if self.rate <= base_rate || f64::from(self.rate) > OPEN_LOOP_RATE_MAX {
             return Some(format!(
-                "its `rate` must be above the step's {base}/s, and at most {OPEN_LOOP_RATE_MAX}/s"
+                "its `rate` must be above the step's {base_rate}/s, and at most {OPEN_LOOP_RATE_MAX}/s"
             ));
         }
-        if self.at < PART_MIN || self.lasting < PART_MIN || self.span().end > DURATION_MAX {
+        if self.at < PHASE_MIN || self.lasting < PHASE_MIN || self.span().end > DURATION_MAX {
             return Some(
                 "`at` and `lasting` must be at least 1s, and together at most 7 days".to_owned(),
             );
         }
-        let min = self.span().end + 2 * PART_MIN;
+        let min = self.span().end + 2 * PHASE_MIN;
         (duration < min)
             .then(|| format!("leaves no time to recover: `duration` must be at least {min:?}"))
     }

@@ -8,8 +8,10 @@
 //! | `read-replica` | `KV.REPLICA key` | the siblings in one node's copy |
 //!
 //! The *context* is the causal version that a read returns; a write that passes it replaces the siblings of that read.
-//! Deletes avoid `DEL`, which writes no tombstone if it finds no value. If `DEL` reads the only replica that an earlier
-//! timed-out delete reached, the others keep the value. `KV.DEL` always writes a tombstone to a write quorum.
+//!
+//! A delete uses `KV.DEL`, which always writes a tombstone to a write quorum. Plain `DEL` writes none if it finds no
+//! value. That is unsafe after a delete that timed out and reached only one replica: `DEL` may read just that replica
+//! and report success, while the other replicas keep the value.
 
 use checker::{Function, Value};
 use itertools::Itertools as _;
@@ -22,6 +24,7 @@ use super::mapping::{
     FailedStep, RespMapping, read_replica, read_siblings, unsupported, write_with_context,
 };
 
+/// Maps operations to the requests above. Each `Answer` is a value, plus a version for `read-replica` only.
 #[derive(Clone)]
 pub(super) struct MvRegisterMapping;
 
@@ -31,8 +34,8 @@ impl RespMapping for MvRegisterMapping {
         connection: &mut Connection,
         invocation: &Invocation,
     ) -> Result<Answer, FailedStep> {
-        let Invocation { f, key, value } = invocation;
-        match (f, value) {
+        let Invocation { f: function, key, value } = invocation;
+        match (function, value) {
             (Function::Read, _) => {
                 let (_, siblings) = read_siblings(connection, key).await?;
                 Ok((sibling_set(&siblings), None))
@@ -46,7 +49,7 @@ impl RespMapping for MvRegisterMapping {
                 let (siblings, version) = read_replica(connection, key).await?;
                 Ok((sibling_set(&siblings), Some(version)))
             }
-            _ => Err(unsupported(f)),
+            _ => Err(unsupported(function)),
         }
     }
 }

@@ -1,6 +1,6 @@
-//! Chooses the workloads of a `schism explore` run on the bundled store. Each gets its own keyspace and conflict
-//! policy, and is checked only for what its quorums guarantee. Quorums *overlap* if every read quorum meets every write
-//! quorum.
+//! Chooses the workloads of one run of `schism explore`, which tests random configurations of the bundled store.
+//! Each workload gets its own keyspace, with a *policy* that resolves conflicting writes, such as last-write-wins.
+//! We check only what the quorums guarantee. Quorums *overlap* if every read quorum intersects every write quorum.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use workloads::KeyProperty::{
 
 use super::Quorums;
 
-/// How often tombstones are garbage-collected ("reaped"). 10 ms races with the next writes; 100 ms has double weight.
+/// Labelled intervals for garbage-collecting tombstones. 10 ms races with writes. 100 ms is listed twice for weight.
 const REAP_INTERVALS: [(&str, Option<Duration>); 4] = [
     ("10ms", Some(Duration::from_millis(10))),
     ("100ms", Some(Duration::from_millis(100))),
@@ -82,7 +82,7 @@ const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
             overlap_properties: &[LostWrites, StaleReads, Resurrection],
         },
     ),
-    // Each pipeline key has one client and one coordinator, so even last-write-wins must keep its commands in order.
+    // One client pipelines a key's commands through one node, so they must stay in order even under last-write-wins.
     (
         "pipeline",
         WorkloadKind {
@@ -94,13 +94,14 @@ const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
     ),
 ];
 
-/// Adds one to three workloads, and perhaps one that needs atomic updates. `choices` draws and records named choices.
+/// Adds one to three workloads, and perhaps one that needs atomic updates. `choices` makes each random decision and
+/// records it under a name. Its method `one_in(name, 2)` is true in one of two runs.
 pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     let Quorums { n, r, w, is_sloppy, overlap } = quorums;
     let quorum = if is_sloppy { "sloppy" } else { "strict" };
-    let mut deletes = false;
-    for slot in 0..choices.one_of("number of workloads", [1, 2, 3]) {
-        let is_eligible = |(name, kind): &(&str, WorkloadKind)| match (overlap, slot) {
+    let mut has_deletes = false;
+    for index in 0..choices.one_of("number of workloads", [1, 2, 3]) {
+        let is_eligible = |(name, kind): &(&str, WorkloadKind)| match (overlap, index) {
             _ if suite.cluster.keyspaces.contains_key(*name) => false,
             (true, _) => true,
             // Without overlapping quorums, the first workload must still detect lost writes.
@@ -108,9 +109,9 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
             (false, _) => kind.workload != "pipeline",
         };
         let candidates =
-            WORKLOAD_KINDS.into_iter().filter(is_eligible).map(|entry| (entry.0, entry));
-        let (name, kind) = choices.choose(&format!("workload#{slot}"), candidates);
-        deletes |= kind.deletes;
+            WORKLOAD_KINDS.into_iter().filter(is_eligible).map(|entry @ (label, _)| (label, entry));
+        let (name, kind) = choices.choose(&format!("workload#{index}"), candidates);
+        has_deletes |= kind.deletes;
         let policy = match kind.policies {
             [only] => only,
             several => choices.one_of(&format!("policy of {name}"), several),
@@ -122,10 +123,10 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
             options["expiry"] = json!(true);
         }
         if name == "lww" && choices.one_in("deletes under lww", 2) {
-            (options["delete-ratio"], deletes) = (json!(0.1), true);
+            (options["delete-ratio"], has_deletes) = (json!(0.1), true);
         }
         if name == "pipeline" && *policy == "register" {
-            options["observe-ratio"] = json!(0.5);
+            options["observe-ratio"] = json!(0.5); // Clients also read each other's keys.
         }
         let workload = json!({ kind.workload: options });
         suite.workloads.push(parse_entry(json!({ "workload": workload, "clients": 1 })));
@@ -133,9 +134,9 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
     let are_majorities =
         [r, w].iter().all(|level| [Level::Quorum, Level::from(n / 2 + 1)].contains(level));
     if are_majorities && !is_sloppy && choices.one_in("conditional writes", 2) {
-        deletes |= add_atomic_workload(suite, quorums, choices);
+        has_deletes |= add_atomic_workload(suite, quorums, choices);
     }
-    if deletes {
+    if has_deletes {
         suite.cluster.reap_every = choices.choose("reaping", REAP_INTERVALS);
     }
 }

@@ -2,8 +2,10 @@
 //! and before it is synced, or after the fsync and before the write is acknowledged.
 //!
 //! A kill from outside rarely hits such a point, so the harness tells the node's file layer to kill its own process
-//! there. The node stays down until the fault ends. With `power-loss` it also loses unsynced writes, and it pauses at
-//! the point instead: `poll` then kills it so that, as in a real power loss, its connections send no FIN or RST.
+//! there. The node stays down until the fault ends.
+//!
+//! With the option `power-loss`, the node also loses its unsynced writes, and its connections must send no FIN or RST.
+//! For that, the node only pauses at the point. `poll` notices this, blocks the node's packets, and kills it.
 //!
 //! Every write reaches the points in the write-ahead log. The other points are reached only when a full memtable is
 //! flushed. A short run never fills the default 64 MiB, so these points need a suite with smaller memtables.
@@ -51,7 +53,7 @@ impl fmt::Display for Crash {
     }
 }
 
-impl_affected!(Crash.node);
+impl_affected!(Crash.node); // Declares which field names the affected node.
 
 /// Carries out one planned crash on the cluster.
 pub struct CrashAt {
@@ -77,7 +79,7 @@ impl Fault for CrashAt {
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
         requires: &[CRASH_POINTS],
         tags: &[FaultTag::ReservesNodes, FaultTag::InterceptsDisk],
-        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
+        // `schism explore`, the random search for failures, picks from these: (label, weight, options in YAML).
         explore_presets: &[
             (
                 "crash in the log",

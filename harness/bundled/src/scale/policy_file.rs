@@ -60,34 +60,34 @@ impl PolicyFile {
                 "names no node that could be added",
             ));
         }
-        let definition = self.launch_template()?;
-        self.nodes.iter().try_for_each(|(node, &client)| validate_node(&definition, node, client))
+        let template = self.launch_template()?;
+        self.nodes.iter().try_for_each(|(node, &address)| validate_node(&template, node, address))
     }
 
-    /// Returns the target whose templates give the command line and files of a new node.
+    /// Returns the templates for a new node's command line and files: the key `target`, merged over the defaults.
     pub(super) fn launch_template(&self) -> Result<YamlTarget, ValidationError> {
         let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
         YamlTarget::joining(&self.target, &program.display().to_string())
     }
 }
 
-/// Renders the configuration of `node` for an imaginary cluster of one member, and checks it. It must say `join: true`,
-/// or the node would start a cluster of its own, and answer clients from an empty database.
+/// Checks the configuration that the templates produce for `node`. It must say `join: true`. Otherwise the node would
+/// start a cluster of its own, and answer clients from an empty database.
 fn validate_node(
-    definition: &YamlTarget,
+    template: &YamlTarget,
     node: &str,
-    client: SocketAddr,
+    client_address: SocketAddr,
 ) -> Result<(), ValidationError> {
     let config_error =
         |message: String| ValidationError::at(yaml_path!["target", "files", CONFIG_FILE], message);
-    let ip = client.ip();
-    let addresses = Some(Addresses {
-        client: SocketAddr::new(ip, 1).to_string(),
-        peer: SocketAddr::new(ip, 2).to_string(),
-    });
+    let ip = client_address.ip();
+    // The templates need a cluster to join, so invent one with a single member. Its ports are arbitrary.
+    let address = |port| SocketAddr::new(ip, port).to_string();
+    let addresses = Some(Addresses { client: address(1), peer: address(2) });
     let member = TemplateNode { node: "member".to_owned(), ip, addresses };
-    let variables = template_variables(node, 1, client, Path::new("/nodes"), vec![member]);
-    let launch = definition.render_launch(variables, None)?;
+    let (number, directory) = (1, Path::new("/nodes"));
+    let variables = template_variables(node, number, client_address, directory, vec![member]);
+    let launch = template.render_launch(variables, /* program */ None)?;
     let Some(text) = launch.files.get(CONFIG_FILE) else {
         if launch.command.iter().any(|word| word.ends_with(CONFIG_FILE)) {
             let error =
@@ -107,8 +107,8 @@ fn validate_node(
         return Err(error.help("add join: true"));
     }
     let own_entry = config.members.iter().find(|member| member.node == node);
-    if own_entry.is_none_or(|entry| entry.client != client) {
-        let message = format!("does not have {node} among its members, at {client}");
+    if own_entry.is_none_or(|entry| entry.client != client_address) {
+        let message = format!("does not have {node} among its members, at {client_address}");
         return Err(config_error(message).help(
             "- { node: {{node}}, client: \"{{ip}}:{{port}}\", peer: \"{{ip}}:{{port + 1}}\" }",
         ));
@@ -116,11 +116,11 @@ fn validate_node(
     Ok(())
 }
 
-/// Returns the template values for `node`, the `number`-th of the pool, which serves at `client` and joins `members`.
+/// Returns the template values for `node`, which joins `members`. `number` is its position in the pool, from 1.
 pub(super) fn template_variables(
     node: &str,
     number: usize,
-    client: SocketAddr,
+    client_address: SocketAddr,
     directory: &Path,
     members: Vec<TemplateNode>,
 ) -> TemplateVariables {
@@ -130,8 +130,8 @@ pub(super) fn template_variables(
         datacentres: NodesByLocation::new(),
         node: node.to_owned(),
         number,
-        ip: client.ip(),
-        port: client.port(),
+        ip: client_address.ip(),
+        port: client_address.port(),
         data: home.join("data"),
         home,
         members,

@@ -1,5 +1,5 @@
-//! Starts `schism agent`, which runs a node, on a remote host through the user's `ssh`, `docker` or `kubectl`. A
-//! bootstrap script first asks for an upload of this binary, unless the host has it cached.
+//! Connects to a remote host through the user's `ssh`, `docker` or `kubectl`, and starts `schism agent` there. The
+//! agent runs one node. If the host has no cached copy of this binary, a bootstrap script first asks for an upload.
 //!
 //! ```text
 //! harness                              host: bootstrap.sh
@@ -62,7 +62,7 @@ impl Transport {
             File::create(log).with_context(|| format!("failed to create {}", log.display()))?;
         let mut command = Command::new(&argv[0]);
         command.args(&argv[1..]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
-        fork_setup::prepare(&mut command, None);
+        fork_setup::prepare(&mut command, /* network namespace */ None);
         let child = spawner::spawn(command).await;
         let mut child = child.with_context(|| format!("failed to start {}", argv[0]))?;
         let input = child.stdin.take().expect("it was piped");
@@ -111,26 +111,27 @@ impl Transport {
 fn transport_command(host: &Host) -> Vec<String> {
     let script = script();
     let sudo: &[&str] = if host.sudo { &["sudo", "-n"] } else { &[] };
-    let shell = [sudo, &["sh", "-c", &script]].concat();
+    let shell_argv = [sudo, &["sh", "-c", &script]].concat();
     let quoted = format!("sh -c '{script}' schism \"$SSH_CONNECTION\"");
-    let (remote, login) = ([sudo, &[&quoted]].concat().join(" "), host.via.to_string());
+    let (for_ssh, login) = ([sudo, &[&quoted]].concat().join(" "), host.via.to_string());
     let options: Vec<&str> = host.options.iter().map(String::as_str).collect();
     let argv = match &host.via {
         // The user's options come first, so they win. `BatchMode` disables password prompts, as there is no terminal.
         Via::Ssh(_) => {
             let defaults =
-                ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", &login, &remote];
+                ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", &login, &for_ssh];
             [&["ssh"], &options[..], &defaults].concat()
         }
-        Via::Docker(id) => [&["docker", "exec", "-i"], &options[..], &[id], &shell].concat(),
+        Via::Docker(id) => [&["docker", "exec", "-i"], &options[..], &[id], &shell_argv].concat(),
         Via::Kubectl(pod) => {
-            [&["kubectl", "exec", "-i"], &options[..], &[pod, "--"], &shell].concat()
+            [&["kubectl", "exec", "-i"], &options[..], &[pod, "--"], &shell_argv].concat()
         }
-        Via::Command(argv) => argv.iter().map(String::as_str).chain(shell).collect(),
+        Via::Command(argv) => argv.iter().map(String::as_str).chain(shell_argv).collect(),
     };
     argv.into_iter().map(str::to_owned).collect()
 }
 
+/// Returns `bootstrap.sh` as one line, without its comments.
 fn script() -> String {
     let lines = include_str!("bootstrap.sh").lines().map(str::trim);
     lines.filter(|line| !line.starts_with('#')).join(" ")

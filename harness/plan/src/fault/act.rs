@@ -12,11 +12,11 @@ use super::{ActInfo, Affected, Fault, FaultInfo, FaultTag, MembershipSnapshot, k
 use crate::scenario::{Scenario, ScenarioAct};
 use crate::suite::{PathSegment, Suite, ValidationResult, require_known_nodes};
 
-/// One fault injection of any kind. It dereferences to [`ActInfo`], which lists its nodes, links and tags.
+/// One fault injection. It dereferences to [`ActInfo`], which has its nodes, links and *tags* (flags for its effects).
 #[derive(Clone)]
 pub struct Act {
     info: Arc<ActInfo>,
-    data: Arc<dyn ErasedAct>,
+    data: Arc<dyn ErasedAct>, // Specific to the kind of fault.
 }
 
 impl Act {
@@ -30,7 +30,7 @@ impl Act {
         if info.tags.contains(&FaultTag::ChangesMembers)
             && !info.tags.contains(&FaultTag::ReservesNodes)
         {
-            // A membership change lists candidates in order of preference. Sort `nodes`; `subjects` keeps that order.
+            // This act only lists candidates for the change. Their order of preference stays in `info.subjects`.
             info.nodes = info.nodes.into_iter().sorted().dedup().collect();
         }
         Act { info: Arc::new(info), data: Arc::new(TypedAct::<F>(data)) }
@@ -74,7 +74,7 @@ impl Act {
         self.data.validate(suite, path)
     }
 
-    /// Returns the nodes whose processes no other fault may control at the same time.
+    /// Returns the nodes that this act reserves, as a kill does. No other fault may control their processes meanwhile.
     pub fn reserved_nodes(&self) -> &[String] {
         if self.has_tag(FaultTag::ReservesNodes) { &self.subjects } else { &[] }
     }
@@ -84,7 +84,8 @@ impl Act {
         self.data::<Scenario>()
     }
 
-    /// Returns this membership change for the first candidate that `membership` allows, or says why it allows none.
+    /// A planned membership change lists several candidate nodes. Returns a copy with only the first candidate that is
+    /// eligible in the current `membership`. If none is, the error says why.
     pub fn narrow_to_eligible(&self, membership: &MembershipSnapshot) -> Result<Act, String> {
         self.data.narrow_to_eligible(membership)
     }
@@ -95,17 +96,15 @@ impl Act {
         self.data.rename(&links::swap(first, second))
     }
 
-    /// Returns the sides of a partition, if it cuts all links between the sides and none within them.
+    /// Returns the groups of nodes that this act separates. `None` unless it cuts exactly the links between groups.
     pub fn sides(&self) -> Option<Vec<Vec<&str>>> {
         self.links.as_ref().filter(|_| self.has_tag(FaultTag::CutsLinks))?.sides()
     }
 
     /// Returns the node whose data this fault erases, and which must then fetch it again from the other replicas.
     pub fn wiped_node(&self) -> Option<&str> {
-        self.reserved_nodes()
-            .first()
-            .filter(|_| self.has_tag(FaultTag::LosesDisk))
-            .map(String::as_str)
+        let node = self.reserved_nodes().first()?;
+        self.has_tag(FaultTag::LosesDisk).then_some(node.as_str())
     }
 
     /// Whether nodes must transfer keys to each other after this fault. The next such fault waits for that transfer,

@@ -19,7 +19,7 @@ use crate::targets::{Capability, compile_fatal_patterns};
 pub(super) const CLIENTS_MAX: u32 = 10_000;
 /// The capability of a target that accepts the key `bug`, which switches on a deliberate defect.
 pub const PLANTED_BUGS: Capability = Capability::Custom("planted bugs");
-const ALL_CLIENTS_MAX: u64 = 100_000;
+const TOTAL_CLIENTS_MAX: u64 = 100_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 
@@ -35,8 +35,8 @@ pub fn validate(suite: &Suite) -> ValidationResult {
 /// Validates a suite that may have no workloads, as in a plan or in the interactive `schism up`.
 pub fn validate_with_optional_workloads(suite: &Suite) -> ValidationResult {
     let clients = suite.workloads.iter().map(|entry| u64::from(entry.clients.min(CLIENTS_MAX)));
-    if clients.sum::<u64>() > ALL_CLIENTS_MAX {
-        bail_at!(yaml_path!["workloads"], "have more than {ALL_CLIENTS_MAX} clients in all");
+    if clients.sum::<u64>() > TOTAL_CLIENTS_MAX {
+        bail_at!(yaml_path!["workloads"], "have more than {TOTAL_CLIENTS_MAX} clients in all");
     }
     validate_cluster(suite)?;
     validate_workloads(suite)?;
@@ -56,12 +56,12 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> ValidationResult {
     validate_scale(suite)?;
     validate_fault_entries(suite)?;
     validate_explore_workloads(suite)?;
-    validate_found_by(suite)
+    validate_expected_checker(suite)
 }
 
 /// Revalidates a valid suite after its faults or phases have changed.
 pub fn validate_faults(suite: &Suite) -> ValidationResult {
-    // This calls the slow `Target::validate`, which rejects faults only for targets without a built-in protocol.
+    // `validate_nodes` is slow. Faults affect its result only if the target has no built-in client protocol.
     if suite.cluster.target().info.protocol.is_none() {
         validate_nodes(suite)?;
     }
@@ -74,6 +74,7 @@ pub fn validate_faults(suite: &Suite) -> ValidationResult {
 fn validate_explore_workloads(suite: &Suite) -> ValidationResult {
     suite.explore_workloads.iter().enumerate().try_for_each(|(index, entry)| {
         let (workloads, explore_workloads) = (vec![entry.clone()], Vec::new());
+        // `found_by` names the checker that is expected to fail, which this workload may not have.
         let result =
             validate(&Suite { workloads, explore_workloads, found_by: None, ..suite.clone() });
         let path = yaml_path!["explore-workloads", index].to_vec();
@@ -96,6 +97,7 @@ fn validate_target(suite: &Suite) -> ValidationResult {
     let target = suite.cluster.try_target()?;
     compile_fatal_patterns(&suite.cluster.target_overrides().fail_on_log)?;
     let name = &target.info.name;
+    // (key, whether it is set, what the target must support). `Placement` is knowing which nodes hold a key.
     let keys: [(&[PathSegment], _, _); 3] = [
         (yaml_path!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
         (yaml_path!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Placement),
@@ -107,6 +109,7 @@ fn validate_target(suite: &Suite) -> ValidationResult {
     }
     for (index, entry) in suite.workloads.iter().enumerate() {
         let workload = entry.workload.build();
+        // This fails if the target's client library (`driver`) does not support the workload's operations.
         if let Err(error) = workloads::connector(&*workload, &*target.info.driver, &[]) {
             let path = yaml_path!["workloads", index, "workload"];
             let error = ValidationError::at(path, format!("{name}: {error}"));
@@ -140,7 +143,7 @@ fn validate_nodes(suite: &Suite) -> ValidationResult {
     cluster.target().validate(suite)
 }
 
-/// Returns why `abandon: share` is invalid. Clients disconnect before the reply to that fraction of their updates.
+/// `abandon: share` makes clients disconnect during that fraction of their updates. Returns why it is invalid here.
 fn abandon_error(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
     match workload.without_command() {
         _ if !(0.0..=1.0).contains(&share) => Some("must be from 0 to 1"),
@@ -270,7 +273,7 @@ fn validate_fault_entries(suite: &Suite) -> ValidationResult {
 }
 
 /// Checks that `found-by`, the checker that is expected to fail, is one of the suite's checkers.
-fn validate_found_by(suite: &Suite) -> ValidationResult {
+fn validate_expected_checker(suite: &Suite) -> ValidationResult {
     let checkers = suite_checkers(suite, &Budget::default());
     let checkers: BTreeSet<&str> = checkers.iter().map(|checker| checker.name()).collect();
     match &suite.found_by {

@@ -5,8 +5,9 @@
 //! ```
 //!
 //! Real users keep sending requests when a store is slow. If clients only sent after each reply, a store that stalls
-//! for 3 s would get few operations meanwhile, and the percentiles would hide the stall (*coordinated omission*). So
-//! clients that use the same nodes share one schedule. Each client has at most one operation in flight. While all are
+//! for 3 s would get few operations meanwhile, and the percentiles would hide the stall (*coordinated omission*).
+//!
+//! Clients that use the same nodes share one schedule. Each client has at most one operation in flight. While all are
 //! busy, due operations queue up, and their wait counts as latency. An operation that has waited longer than its
 //! timeout is *shed*: it is counted, but never sent.
 //!
@@ -26,10 +27,10 @@ use tokio::time::Instant;
 use crate::clients::precise_timer::PreciseTimer;
 use crate::history::clock::RunClock;
 
-/// An operation counts as late if it is sent more than this long after it was both due and had a free client.
+/// An operation could be sent once it is due and a client is free. If it takes this much longer, it counts as late.
 pub const LATENESS_MAX: Duration = Duration::from_millis(5);
 /// Shed operations are counted in buckets of this length, so that reports can tell which fault was active.
-const SHED_INTERVAL_MS: u128 = 100;
+const SHED_BUCKET_MS: u128 = 100;
 
 /// The schedule that a group of clients shares. Each free client takes the next due operation from it.
 pub struct Arrivals {
@@ -40,14 +41,14 @@ pub struct Arrivals {
 struct Schedule {
     /// When clients began to work.
     start: Instant,
-    run_start: Instant,
+    run_start: Instant, // The origin of the times in the history.
     /// How long an operation may be due before it is shed.
     shed_after: Duration,
     times: ArrivalTimes,
     /// When the next operation is due, relative to `start`.
     next_offset: Duration,
     timer: PreciseTimer,
-    counts: notes::Arrivals,
+    counts: notes::Arrivals, // How many operations were due, late or shed, for the history.
 }
 
 /// Computes when operations are due.
@@ -63,7 +64,7 @@ pub struct ArrivalTimes {
 impl ArrivalTimes {
     /// Returns when the next operation is due after one that was due at `last`.
     pub fn next_after(&mut self, last: Duration) -> Duration {
-        // The interval is measured in operations: exactly 1, or for a Poisson process exponential with a mean of 1.
+        // Advance by one operation's share of time. A Poisson process scales that by an exponential factor with mean 1.
         let operations =
             self.rng.as_mut().map_or(1.0, |random| -(1.0 - random.random::<f64>()).ln());
         self.rate.time_after_operations(last, operations / self.rate_fraction)
@@ -130,7 +131,7 @@ impl Schedule {
     fn shed(&mut self, now: Instant) {
         while now.saturating_duration_since(self.next_due_at()) > self.shed_after {
             let due_ms = (self.next_due_at() - self.run_start).as_millis();
-            let bucket_middle_ms = due_ms - due_ms % SHED_INTERVAL_MS + SHED_INTERVAL_MS / 2;
+            let bucket_middle_ms = due_ms - due_ms % SHED_BUCKET_MS + SHED_BUCKET_MS / 2;
             *self.counts.shed.entry(bucket_middle_ms as u64).or_default() += 1;
             self.advance();
         }
@@ -145,7 +146,7 @@ mod tests {
 
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_millis(200);
+    const SHED_AFTER: Duration = Duration::from_millis(200);
 
     fn times(rate: f64, random: Option<ChaCha8Rng>) -> ArrivalTimes {
         ArrivalTimes { rate: Rate::Constant(rate), rate_fraction: 0.5, rng: random }
@@ -172,10 +173,10 @@ mod tests {
         let start = now - Duration::from_secs(2);
         // Due every 10 ms for two seconds, and nobody was free.
         let arrivals =
-            Arrivals::new(times(200.0, None), Duration::ZERO, start, clock, PATIENCE).unwrap();
+            Arrivals::new(times(200.0, None), Duration::ZERO, start, clock, SHED_AFTER).unwrap();
         let due = arrivals.claim_next().await.unwrap();
         let waited = now.saturating_duration_since(due);
-        assert!(waited <= PATIENCE, "an operation was sent {waited:?} after it was due");
+        assert!(waited <= SHED_AFTER, "an operation was sent {waited:?} after it was due");
         let second = arrivals.claim_next().await.unwrap();
         assert!(second > due);
 
@@ -190,7 +191,7 @@ mod tests {
     async fn clients_share_the_operations_and_a_cancelled_one_leaves_its_own() {
         let (start, clock) = (Instant::now(), RunClock::start());
         let arrivals =
-            Arrivals::new(times(400.0, None), Duration::from_millis(40), start, clock, PATIENCE)
+            Arrivals::new(times(400.0, None), Duration::from_millis(40), start, clock, SHED_AFTER)
                 .unwrap();
         tokio::select! {
             biased;

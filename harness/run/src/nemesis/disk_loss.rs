@@ -1,6 +1,7 @@
-//! Delays a fault that moves data between nodes (a disk loss, membership change or reconfiguration) until nodes have
-//! *caught up*: fetched the data that they lack after the previous such fault. Otherwise the two could destroy
-//! every copy of a write, which no store survives. A planned fault's *act* says what it does, and to which nodes.
+//! Keeps faults from destroying every copy of a write, which no store could survive.
+//!
+//! After a disk loss, a membership change or a reconfiguration, nodes must *catch up*: fetch the data that they lack.
+//! The next such fault is delayed until they have. A planned fault's *act* says what it does, and to which nodes.
 
 use std::time::Duration;
 
@@ -31,7 +32,7 @@ impl FaultScheduler {
             return Some("not all nodes follow the new primary yet".to_owned());
         }
         let wiped = self.current_acts().filter_map(Act::wiped_node);
-        if let Some(reason) = catch_up_blocker(wiped, &CatchUpBacklog::new()) {
+        if let Some(reason) = catch_up_blocker(wiped, /* backlogs */ &CatchUpBacklog::new()) {
             return Some(reason);
         }
         if self.current_acts().any(Act::changes_members) {
@@ -40,23 +41,24 @@ impl FaultScheduler {
         if self.current_acts().any(Act::moves_keys) {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
-        // Skip the query if this target never lags. It could take longer than the fault lasts, and so cancel the fault.
+        // Skip the query if this target never has to catch up. A slow query could delay the fault past its planned end.
         if cluster.target.info.is_always_caught_up {
             return None;
         }
-        let nodes = cluster.probes();
-        let ask = || spawn(async move { catch_up::query_backlogs(&nodes).await });
+        let status_clients = cluster.probes();
+        let ask = || spawn(async move { catch_up::query_backlogs(&status_clients).await });
         let answers = timeout(STATUS_TIMEOUT, self.backlog_query.get_or_insert_with(ask)).await;
         let Ok(answers) = answers else {
             return Some("not every node has reported whether it has caught up".to_owned());
         };
         self.backlog_query = None;
-        catch_up_blocker([], &answers.expect("the task that asks the nodes does not panic"))
+        let backlogs = answers.expect("the task that asks the nodes does not panic");
+        catch_up_blocker(/* wiped_nodes */ [], &backlogs)
     }
 }
 
 /// Describes a node that has not caught up, if there is one. `wiped_nodes` are still refetching their lost data.
-/// `backlogs` says how many replicas each node must still sync with. A node that gave no answer there blocks nothing.
+/// `backlogs` says how many replicas each node must still sync with. Nodes that did not answer are ignored.
 fn catch_up_blocker<'n>(
     wiped_nodes: impl IntoIterator<Item = &'n str>,
     backlogs: &CatchUpBacklog,
@@ -80,12 +82,12 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_may_be_lost_where_all_others_are_whole() {
+    fn a_disk_may_be_lost_once_all_nodes_have_caught_up() {
         assert_eq!(catch_up_blocker([], &backlogs(Ok(0))), None);
     }
 
     #[test]
-    fn no_second_disk_is_lost_before_the_first_is_made_good() {
+    fn no_second_disk_is_lost_before_the_first_node_has_caught_up() {
         let why = catch_up_blocker(["n2"], &backlogs(Ok(0))).expect("n2 has not caught up");
         assert_eq!(why, "n2 has not caught up since its own disk was lost");
         let why =
@@ -94,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_silent_node_that_kept_its_disk_holds_up_nothing() {
+    fn a_silent_node_that_kept_its_disk_delays_no_fault() {
         assert_eq!(catch_up_blocker([], &backlogs(Err("killed".to_owned()))), None);
         let lost = catch_up_blocker(["n2"], &backlogs(Err("killed".to_owned())));
         assert!(lost.is_some(), "a node that lost its disk must hold up others");

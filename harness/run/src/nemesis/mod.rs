@@ -1,15 +1,16 @@
 //! The fault scheduler: injects and heals the faults of a plan, and records them in the history.
 //!
-//! A fault has a number (`PlannedFault::fault`) and an *act*, which says what to do to which nodes. A [`Nemesis`]
-//! carries out the act, and collects *evidence*: measurements of its effect. The history gets four events for each
-//! fault: begin requested, active, end requested, and ended, which carries the evidence for `checker::Faults`.
+//! Each planned fault has a number (`PlannedFault::fault`) and an *act*, which says what to do to which nodes.
+//! A [`Nemesis`] carries out the act, and collects *evidence*: measurements of its effect, as a JSON object (`Note`).
+//! The history gets four events for each fault: begin requested, active, end requested, and ended (with the evidence).
 //!
 //! If a node exits by itself or does not come back after a kill, the history records that, and the run continues.
 //!
-//! A fault that kills nodes lasts until they are *back*: they answer, and have copied their data from their peers
-//! (*caught up*) if they lost their disk. The scheduler waits for that in the background. It delays a fault that needs
-//! a leader while there is none, or that could destroy the last copy of a write (see `disk_loss`). A fault that is
-//! still delayed at its planned end is cancelled.
+//! A fault that kills nodes lasts until they are *back*, which means that they answer again. A node that lost its disk
+//! must also have *caught up*: copied its data from its peers. The scheduler waits for this in the background.
+//!
+//! A fault is delayed if it needs a leader and there is none, or if it could destroy the last copy of a write (see
+//! `disk_loss`). If its planned end passes meanwhile, it is cancelled.
 
 mod binding;
 mod changes;
@@ -49,10 +50,10 @@ pub(crate) struct FaultScheduler {
     restart_watch: RestartWatch,
     /// A pending query that asks all nodes whether they have caught up. A paused node delays the answer.
     backlog_query: Option<JoinHandle<CatchUpBacklog>>,
-    /// Which node was found to be the leader for faults aimed at it, by index in the suite's `faults` and planned time.
+    /// The node that each fault aimed at "the leader" resolved to. Key: (index in the suite's `faults`, planned time).
     leader_bindings: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
-    /// By a planned fault's number, the copies of it for nodes that joined after planning. They are healed with it.
+    /// A fault may be copied for nodes that joined after planning. Maps its number to the copies, which end with it.
     extra_faults: BTreeMap<u64, Vec<u64>>,
     /// How many faults were added during the run. It serves to give each of them an unused number.
     unplanned_fault_count: u64,
@@ -60,12 +61,12 @@ pub(crate) struct FaultScheduler {
     pub(crate) changed_groups: BTreeSet<String>,
     /// Whether a failover is in progress. No disk may be lost meanwhile, as it may hold a write's only copy.
     pub(crate) is_failing_over: bool,
-    /// For each fault that a scenario (a scripted sequence of steps) has started, its round and step, as evidence.
+    /// A *scenario* is a script that starts other faults. Maps each such fault to the round and step that started it.
     step_evidence: BTreeMap<u64, Note>,
     pub(crate) crashed_nodes: BTreeSet<String>,
     /// The evidence of the faults that have ended without an effect, by number.
     ineffective: BTreeMap<u64, Note>,
-    /// How many client operations had succeeded when a file was last corrupted, to tell whether any has since.
+    /// The count of successful client operations at the last file corruption. It shows whether any succeeded since.
     successes_at_corruption: u64,
 }
 
@@ -78,7 +79,7 @@ struct ActiveFault {
 }
 
 impl ActiveFault {
-    /// Whether this fault ends when its nemesis is done, and not when restarted nodes are back.
+    /// Whether the fault lasts until its own work is done, as a membership change or a background command does.
     fn runs_to_completion(&self) -> bool {
         self.planned.act.changes_members() || self.planned.act.has_tag(FaultTag::RunsInBackground)
     }

@@ -1,7 +1,8 @@
-//! The phase `quiesce` lets the cluster settle between the clients' last operations and the final reads. It waits for
-//! unfinished membership changes, runs the target's repair command, and waits until the nodes are ready. If the nodes
-//! report *digests* (hashes of their data), it also waits until those are equal. Each wait may last `phases.quiesce`.
-//! Exceeding that can be a violation, so `StallAllowance` adds the time for which an overloaded machine stalled nodes.
+//! The phase `quiesce` lets the cluster settle after the clients stop, so that the final reads see converged data.
+//! It waits for unfinished membership changes, runs the target's repair command, and waits until the nodes are ready.
+//! If the nodes report *digests* (hashes of their data), it also waits until those are equal.
+//! Each wait has the timeout `phases.quiesce`, and exceeding it can be a violation. An overloaded test machine must not
+//! cause that, so `StallAllowance` extends the timeout by the time for which the machine stalled the nodes.
 
 pub(crate) mod repair;
 pub(crate) mod slow_start;
@@ -20,11 +21,10 @@ use crate::supervisor::{RecoveryTimer, StallAllowance, Supervisor};
 /// How long the replicas must be quiescent before the final reads.
 pub const SETTLE_TIME: Duration = Duration::from_millis(500);
 
-/// Runs the phase, and returns the state that the target reached, or `None` if its repair command failed. If the target
-/// has no digests, it is left to the final reads to record whether the replicas have converged.
+/// Runs the phase. Returns the state that the target reached, or `None` if its repair command failed.
 pub(crate) async fn await_quiescence(
     supervisor: &mut Supervisor<'_>,
-    timer: &mut RecoveryTimer,
+    recovery_timer: &mut RecoveryTimer,
 ) -> Result<Option<TargetState>> {
     let run = supervisor.run;
     let phase_start = Instant::now();
@@ -36,10 +36,11 @@ pub(crate) async fn await_quiescence(
     if !repair::repair_after_background_work(supervisor).await? {
         return Ok(None);
     }
-    // The recovery timeout starts when the faults are over. Membership changes are faults, so exclude the time so far.
-    timer.exclude_time(phase_start);
+    // Faults were still ending until now, so this time does not count against the recovery timeout.
+    recovery_timer.exclude_time(phase_start);
     let convergence_start = Instant::now();
     let mut pending_reason = with_quiesce_timeout(supervisor, await_convergence).await?;
+    // A node may find a corrupted file only now, and exit. It then gets new data, and has to converge again.
     while supervisor.replace_corrupted_disks().await? {
         pending_reason = with_quiesce_timeout(supervisor, await_convergence).await?;
     }
@@ -58,12 +59,10 @@ pub(crate) async fn await_quiescence(
     } else {
         TargetState::Converged
     };
+    // `Ready` means that no digests were compared. The final reads then record whether the replicas converged.
     if state != TargetState::Ready {
-        run.recorder.record_note(&Quiesce {
-            is_quiescent,
-            because: pending_reason,
-            compared: None,
-        })?;
+        let history_entry = Quiesce { is_quiescent, because: pending_reason, compared: None };
+        run.recorder.record_note(&history_entry)?;
     }
     if run.plan.suite.cluster.must_reap_tombstones() {
         run.recorder.record_note(&count_reaped(supervisor).await)?;
@@ -74,8 +73,8 @@ pub(crate) async fn await_quiescence(
 /// Asks each node how many tombstones it has *reaped* (garbage-collected). Nodes that do not answer are left out.
 async fn count_reaped(supervisor: &Supervisor<'_>) -> Reaped {
     let mut reaped = Reaped::default();
-    for (name, probe) in supervisor.cluster.probes() {
-        let status = probe.status(supervisor.run.clients.timeout).await.unwrap_or_default();
+    for (name, client) in supervisor.cluster.probes() {
+        let status = client.status(supervisor.run.clients.timeout).await.unwrap_or_default();
         reaped.tombstones.extend(status.tombstones_reaped.map(|count| (name, count)));
     }
     reaped

@@ -7,8 +7,8 @@ use tokio::time::sleep;
 
 use crate::supervisor::{RecoveryTimer, Supervisor};
 
-/// Repairs all nodes, if the target has a repair command. Returns false if a repair failed. It first sleeps for the
-/// suite's `background-work`, the time for which the servers may still update replicas on their own.
+/// Repairs all nodes, if the target has a repair command. Returns false if a repair failed.
+/// The servers may still be updating replicas on their own, so this first waits for the suite's `background-work` time.
 pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>) -> Result<bool> {
     let run = supervisor.run;
     if !run.plan.suite.cluster.supports(Capability::Repair) {
@@ -22,8 +22,8 @@ pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>
     repair_members(supervisor).await
 }
 
-/// Repairs the cluster's members in turn, and retries each for up to `timeouts.recovery`. If one still fails, records
-/// a *gap* (a reason for an Unknown verdict), because unrepaired replicas may rightly differ, and returns false.
+/// Repairs the members in turn, and retries each for up to `timeouts.recovery`. Returns false if one still fails.
+/// Replicas may then rightly differ, so the failure is recorded as a *gap*: a reason for an Unknown verdict.
 pub(crate) async fn repair_members(supervisor: &mut Supervisor<'_>) -> Result<bool> {
     let run = supervisor.run;
     let suite = &run.plan.suite;

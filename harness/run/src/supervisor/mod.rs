@@ -63,12 +63,14 @@ impl<'r> Supervisor<'r> {
         Supervisor { run, cluster, scheduler, elections, failovers }
     }
 
+    /// Does all periodic work: supervises the nodes, and advances the faults and failovers.
     pub(crate) async fn poll(&mut self) -> Result<()> {
         self.supervise().await?;
         self.scheduler.poll(&mut self.cluster).await?;
         self.poll_failovers().await
     }
 
+    /// Records crashes and elections, and restarts exited nodes if their restart policy says so.
     pub(crate) async fn supervise(&mut self) -> Result<()> {
         self.record_crashes()?;
         self.elections.poll(&mut self.cluster, &self.scheduler)?;
@@ -92,7 +94,7 @@ impl<'r> Supervisor<'r> {
                 ProgressDisplay::warn(&text);
             }
         }
-        // An unclean shutdown is no violation, but a *gap*: a reason why the verdict is unknown.
+        // An unclean shutdown is not a violation. Record it as a *gap*, which is a reason for an Unknown verdict.
         let mut unclean = self.cluster.take_unclean_shutdowns().into_iter();
         unclean.try_for_each(|gap| self.run.recorder.record_gap(gap))
     }
@@ -135,7 +137,7 @@ impl<'r> Supervisor<'r> {
         Ok(())
     }
 
-    /// Waits for membership changes and commands that outlast their planned end. Returns a message after `timeout`.
+    /// Waits for faults that run past their planned end, such as membership changes. On a timeout, returns the reason.
     pub(crate) async fn await_overdue_faults(
         &mut self,
         timeout: Duration,

@@ -1,7 +1,7 @@
-//! Runs the clients through the phases warm-up, faults and recovery, and executes the plan's timeline: the schedule of
-//! phase changes and of each fault's start and end. The timeline's clock pauses while its next step has to wait, for
-//! example for the first acknowledged update or for an election, so all later steps keep their spacing. After the last
-//! step, the clients continue until the cluster has been available for the length of `phases.recovery`.
+//! Runs the clients and executes the *timeline*, which says when each phase (warm-up, faults, recovery) begins, and
+//! when each fault begins and ends. A step may have to wait, for example for an election. The timeline's clock then
+//! pauses, so that later steps keep their spacing. After the last step, the clients continue until the cluster has been
+//! available for `phases.recovery`.
 //! A *gap* is a recorded reason why the run proves less than intended. It usually makes the verdict Unknown.
 
 pub mod container_workloads;
@@ -40,7 +40,7 @@ use crate::timeline::scaling::Scaling;
 use crate::timeline::served_load::LoadPeriod;
 use crate::timeline::warm_up::WarmUp;
 
-/// Interval between two checks while a fault waits for a number of operations, or a fault script (scenario) runs.
+/// The poll interval when timing matters, such as while a fault waits for a certain number of operations.
 const FAST_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A longer pause of the timeline is announced in the progress output.
 const SILENT_DELAY_MAX: Duration = Duration::from_secs(1);
@@ -62,14 +62,15 @@ struct TimelineRunner<'a, 'r> {
     /// Tracks the requests that clients abandon on purpose, by disconnecting before the reply.
     abandonment: AbandonState,
     warm_up: WarmUp,
+    /// Delays the next fault until it is known whether the application recovered from the previous one.
     recovery_gate: RecoveryGate,
-    /// Pauses in the faults that a workload's *test commands* (the user's Antithesis scripts) request.
+    /// Periods without faults, which the user's test scripts can request.
     quiet_periods: QuietPeriods,
     /// `None` unless the suite scales the cluster with its load.
     scaling: Option<Scaling>,
 }
 
-/// Runs the clients and the timeline. Returns the workloads' generators, and the timer for `timeouts.recovery`.
+/// Runs the timeline. Returns each workload's operation generator, and a timer for the cluster's recovery timeout.
 pub(crate) async fn run_timeline(
     supervisor: &mut Supervisor<'_>,
     machine_load: &mut MachineLoad,
@@ -81,11 +82,11 @@ pub(crate) async fn run_timeline(
     run.availability.subscribe_to(recorder);
     let quiet_periods = QuietPeriods::listen(&clients.workloads)?;
     let abandonment = AbandonState::new(plan);
-    let mut slots = create_slots(plan, clients, &abandonment).await;
-    for slot in &mut slots {
+    let mut client_slots = create_slots(plan, clients, &abandonment).await;
+    for slot in &mut client_slots {
         slot.paused_nodes = Some(supervisor.scheduler.paused_clients());
     }
-    let machine_delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
+    let delay_watch = supervisor.cluster.watch_delays(run.directory.path()).await?;
     let (cpu_time_before, began) = (cpu_share::cpu_time(), recorder.clock().now());
     let start = Instant::now();
     let open_loops = OpenLoopSchedules::new(plan, start, recorder.clock())?;
@@ -100,7 +101,7 @@ pub(crate) async fn run_timeline(
         success_count: 0,
         last_success_at: start,
         timeline: Timeline::from_plan(plan),
-        workers: Workers::start(plan, clients, recorder, slots, start, &open_loops),
+        workers: Workers::start(plan, clients, recorder, client_slots, start, &open_loops),
         abandonment,
         warm_up,
         recovery_gate,
@@ -110,6 +111,7 @@ pub(crate) async fn run_timeline(
     let result = runner.run_steps().await;
     // A failed step may have left faults active.
     result.and(runner.supervisor.scheduler.heal_all(&mut runner.supervisor.cluster).await)?;
+    // If the plan has a fixed list of client operations, let the clients finish it.
     if !plan.script.is_empty() && !runner.supervisor.scheduler.has_seen_crash() {
         runner.supervisor.cluster.supervise_during(runner.workers.await_script()).await??;
     }
@@ -123,21 +125,22 @@ pub(crate) async fn run_timeline(
     run.begin_phase(Phase::Over.name())?;
     let (end, period) = (Instant::now(), began..recorder.clock().now());
     let generators = runner.stop().await?;
-    // `timeouts.recovery` restarts if the cluster has recovered. Otherwise it runs on, minus the time to stop clients.
+    // A recovered cluster gets a fresh recovery timeout. Otherwise, just do not count the time spent stopping clients.
     if has_recovered {
         timer = RecoveryTimer::start(supervisor);
     } else {
         timer.exclude_time(end);
     }
     open_loops.finish(plan, end).await.iter().try_for_each(|note| recorder.record_note(note))?;
-    machine_load.record(machine_delays.finish().await?, recorder)?;
+    machine_load.record(delay_watch.finish().await?, recorder)?;
     let is_available = has_recovered && plan.suite.expects_recovery();
     let recovery = if is_available { plan.suite.phases.recovery } else { Duration::ZERO };
-    // Record a gap if too few operations succeeded. "Crowded out" means that other programs took the CPU.
+    // Record a gap if too few operations succeeded. The machine may be to blame: it may have stalled, or other programs
+    // may have taken the CPU ("crowded out").
     let stalls = machine_load.period;
     let was_crowded_out = cpu_share::was_crowded_out(stalls, cpu_time_before);
     LoadPeriod { period, recovery, stalls, was_crowded_out }.record_gaps(plan, recorder)?;
-    // Measuring fails if the packet counters prove that the suite's emulated LAN or WAN was not applied.
+    // `measure_wan` checks any emulated network, also a LAN. It fails if the packet counters show no emulation.
     let mut packet_counters = || supervisor.cluster.links().packet_counters();
     if let Some(lan) = plan.suite.lan() {
         fault::measure_wan(&lan, &packet_counters()).context("`cluster.lan`")?;

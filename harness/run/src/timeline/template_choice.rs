@@ -1,6 +1,8 @@
-//! Chooses a run's *test template* by its seed, and merges its commands across containers, as Antithesis does.
-//! A template is an image's directory of *test commands*: programs whose name prefix says when they run. *Drivers*,
-//! which generate load, and `anytime_` commands run during faults. If any template has one, only those can be chosen.
+//! Chooses which of the user's test programs a run executes, by the conventions of the Antithesis testing platform.
+//!
+//! A container image can hold *templates*, which are directories of *test commands*. The seed selects one template
+//! name, and the run uses that template's commands from all containers. A command's name prefix says when it runs.
+//! Only load generators (*drivers*) and `anytime_` commands run during faults, so we prefer templates that have one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -24,7 +26,7 @@ pub(crate) struct TemplateChoice {
     pub(crate) commands: BTreeMap<String, Command>,
     /// The templates that other seeds choose.
     pub(crate) alternatives: Vec<String>,
-    /// Describes each command that no seed runs.
+    /// The commands that no seed can run, each with the reason.
     pub(crate) skipped: Vec<String>,
 }
 
@@ -49,7 +51,7 @@ impl TemplateChoice {
                     "{TEMPLATES}/{name} of {} would never run: move it into a template, such as {TEMPLATES}/main",
                     container.name
                 );
-                // An exited container's command is not skipped if a running container has it too (a shared image).
+                // Containers may share an image. A command can still run as long as one running container has it.
                 let reason =
                     if !runnable.iter().any(|it| it.template == *template && it.name == *name) {
                         "its container has exited"
@@ -70,12 +72,13 @@ impl TemplateChoice {
     }
 
     fn add_commands(&mut self, containers: &[ContainerPrograms], template: &str) {
-        let has_one_workload = containers.iter().filter(|it| it.is_workload).count() == 1;
+        let has_one_workload_container = containers.iter().filter(|it| it.is_workload).count() == 1;
         for container in containers.iter().filter(|container| !container.has_ended) {
             let programs = container.programs.iter().filter(|program| program.template == template);
             for Program { name, .. } in programs {
                 let program = Some(Path::new(TEMPLATES).join(template).join(name));
-                let key = if has_one_workload && container.is_workload {
+                // Command names must be unique, so add the container's name unless it is the only workload container.
+                let key = if has_one_workload_container && container.is_workload {
                     name.clone()
                 } else {
                     format!("{name}@{}", container.name)

@@ -1,5 +1,5 @@
 //! Defines how to start a node that joins a running cluster of the bundled store, the database that ships with schism.
-//! The keys of the user's `target` override `built-in/schism.yaml`. Keys without effect on such a node are rejected.
+//! The user's `target` key overrides the defaults in `built-in/schism.yaml`. Keys that would have no effect are errors.
 
 use std::net::SocketAddr;
 
@@ -15,28 +15,28 @@ const JOINING_NODE_YAML: &str = include_str!("built-in/schism.yaml");
 impl YamlTarget {
     /// Builds the target for joining nodes. They run `program`, unless the user's `overrides` name another binary.
     pub fn joining(overrides: &Description, program: &str) -> ValidationResult<YamlTarget> {
+        // `like` names the built-in target whose settings are inherited.
         if overrides.like.as_deref().is_some_and(|like| like != BUNDLED_STORE_NAME) {
             let why =
                 format!("only nodes of the bundled store can join and leave: {BUNDLED_STORE_NAME}");
             return Err(ValidationError::new("target.like", why));
         }
-        let Description { port, ready, leader, setup, promote, client, schism, .. } = overrides;
         let unsupported_keys = [
-            ("schism", schism.is_some()),
+            ("schism", overrides.schism.is_some()),
             ("image", overrides.image.is_some()),
             ("volume", overrides.volume.is_some()),
             ("stop-signal", overrides.stop_signal.is_some()),
             ("stop-timeout", overrides.stop_timeout.is_some()),
             ("stop-exit-code", overrides.stop_exit_code.is_some()),
-            ("port", port.is_some()),
-            ("ready", ready.is_some()),
-            ("leader", leader.is_some()),
-            ("setup", !setup.is_empty()),
+            ("port", overrides.port.is_some()),
+            ("ready", overrides.ready.is_some()),
+            ("leader", overrides.leader.is_some()),
+            ("setup", !overrides.setup.is_empty()),
             ("restart", overrides.restart.is_some()),
             ("after-start", !overrides.after_start.is_empty()),
             ("host-names", !overrides.host_names.is_empty()),
-            ("promote", !promote.is_empty()),
-            ("client", client.is_some()),
+            ("promote", !overrides.promote.is_empty()),
+            ("client", overrides.client.is_some()),
             ("connection", !overrides.connection.is_empty()),
             ("membership", overrides.membership.is_some()),
             ("fail-on-log", !overrides.fail_on_log.is_empty()),
@@ -50,10 +50,9 @@ impl YamlTarget {
         let built_in: Description =
             serde_yaml::from_str(JOINING_NODE_YAML).expect("a test parses every built-in target");
         let defaults = Description { program: Some(program.to_owned()), ..built_in };
-        let (name, client) = (BUNDLED_STORE_NAME.to_owned(), Protocol::Resp);
         let target = YamlTarget {
-            name,
-            client,
+            name: BUNDLED_STORE_NAME.to_owned(),
+            client: Protocol::Resp,
             compose: None,
             base: None,
             description: overrides.merged_over(defaults),
@@ -63,7 +62,8 @@ impl YamlTarget {
         // Render the templates once with example values, to report their errors now.
         let address: SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
         let addresses = Some(&Addresses { client: address.to_string(), peer: address.to_string() });
-        target.render_launch(TemplateVariables::example("n1", DEFAULT_PORT, addresses), None)?;
+        let variables = TemplateVariables::example("n1", DEFAULT_PORT, addresses);
+        target.render_launch(variables, /* program */ None)?;
         Ok(target)
     }
 }

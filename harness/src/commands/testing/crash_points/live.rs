@@ -1,5 +1,6 @@
 //! Runs `schism crash-points` on a live cluster, and prints the results. A first run counts the nodes' file operations.
-//! Each of them is a *crash point*, and each *trial* is a full run that crashes a node at one such point.
+//! Each operation is a *crash point*. A *trial* is a further run that crashes a node at one point. It may try several
+//! *states*, which are the disk contents that the crash could leave. *Known* failures are those that the suite expects.
 
 use std::time::Instant;
 
@@ -19,7 +20,7 @@ use super::CrashPointsArguments;
 use crate::options::final_exit_code;
 use crate::output::{Reporter, exit_code, print_error, print_text, program_name, style};
 
-/// Runs the trials for each seed until one has a violation, and prints the results.
+/// Runs the trials for each seed until one has a violation. Prints the results, and returns the exit code.
 pub(super) fn enumerate(
     arguments: &CrashPointsArguments,
     suite: &Suite,
@@ -38,29 +39,24 @@ pub(super) fn enumerate(
     let verdict =
         if result.is_ok() { totals.verdict() } else { totals.verdict().max(Verdict::Unknown) };
     if let Some(worst) = totals.worst() {
-        let mut scope = enumeration.executor.scope();
-        // `scope` lists what was and was not checked. Replace its second list, which includes retried attempts.
+        let mut scope = enumeration.executor.scope(); // What was and was not checked.
+        // The executor's list of skipped checks includes attempts that were retried. Use the trials' list instead.
         scope.not_checked = totals.not_checked().into_iter().cloned().collect();
-        let method = suite.faults[0].options::<CrashPoint>().and_then(|spec| spec.by);
-        if method == Some(CrashKind::Kill) {
+        let crash_options = suite.faults[0].options::<CrashPoint>();
+        if crash_options.and_then(|options| options.by) == Some(CrashKind::Kill) {
             let note = "missing fsyncs, because a kill loses no write; use --by power-loss";
             scope.not_checked.push(note.to_owned());
         }
         add_cases(&totals, &suite.suite, scope.clone(), reporter);
         print_text(format!("\n{}\n{}", totals.table(), scope.text(style())).trim_end())?;
-        // Known failures are those that the suite lists as expected.
         let known = totals.known();
-        // Unless the verdict is valid, the search may have stopped early. The last argument tells `--snapshot` so.
-        reporter.keep_for_snapshot(
-            &worst.outcome.findings,
-            known.as_ref(),
-            verdict != Verdict::Valid,
-        );
+        let may_be_incomplete = verdict != Verdict::Valid;
+        reporter.keep_for_snapshot(&worst.outcome.findings, known.as_ref(), may_be_incomplete);
         for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
             print_text(style().wrap("", &line).trim_end())?;
         }
-        let has_known = known.is_some_and(|known| known.occurred().next().is_some());
-        let verdict = if has_known { Verdict::Invalid } else { verdict };
+        let has_known_failure = known.is_some_and(|known| known.occurred().next().is_some());
+        let verdict = if has_known_failure { Verdict::Invalid } else { verdict };
         let (tried, seen) = (totals.trials.len(), totals.operation_counts.values().sum::<u64>());
         let states: usize = totals.trials.iter().map(|trial| trial.states_tried).sum();
         print_text(&format!(
@@ -111,7 +107,7 @@ fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Fai
     for kind in anomaly_kinds(&outcome.findings) {
         print_text(&format!("Anomaly {kind}"))?;
     }
-    // An anomaly without a counterexample, such as a crash or an outage, is explained by the server's own message.
+    // A crash or an outage has no counterexample (`witness`), so print the server's own message (`because`).
     let anomalies = outcome.findings.iter().flat_map(|finding| &finding.anomalies);
     for anomaly in anomalies.filter(|anomaly| anomaly.witness.is_empty()) {
         print_text(style().wrap("        ", &anomaly.because).trim_end())?;
@@ -120,8 +116,8 @@ fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Fai
         print_text(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
         print_text(remedies_text(&finding.undecided, WaiverSyntax::Key, style()).trim())?;
     }
-    if let Some(entries) = results::known::suggest(&outcome.unexpected_findings()) {
-        print_text(entries.trim_end())?;
+    if let Some(known_failure_yaml) = results::known::suggest(&outcome.unexpected_findings()) {
+        print_text(known_failure_yaml.trim_end())?;
     }
     print_text(&format!("Report  {}", outcome.directory.join("report.html").display()))?;
     print_text(&format!("Repeat  {}", replay_command(outcome)))
