@@ -1,6 +1,6 @@
 //! Executes many test runs, each in a child process, and records their results.
 //!
-//! [`executor`] runs them concurrently. [`runs`] defines a *batch*, which runs each suite with each seed.
+//! [`executor`] runs them concurrently. [`runs`] defines a *batch*, which runs each test suite once with each seed.
 
 pub mod confidence;
 pub mod executor;
@@ -22,7 +22,7 @@ use serde::de::DeserializeOwned;
 pub use self::outcome::{RunOutcome, anomaly_kinds};
 pub use self::seeds::Seeds;
 
-/// Writes a suite or a plan to `path`, with references in place of secrets. Creates the parent directory.
+/// Writes `value` to `path` as YAML, with placeholders instead of secrets. Creates the parent directory.
 pub fn write_yaml(value: &impl Serialize, path: &Path) -> Result<()> {
     write_text(&references::to_yaml(value)?, path)
 }
@@ -36,14 +36,14 @@ pub fn write_text(text: &str, path: &Path) -> Result<()> {
     write().with_context(|| format!("failed to write {}", path.display()))
 }
 
-/// Reads and validates the plan file at `path`.
+/// Reads and validates the plan at `path`. A plan is a suite with all its random choices made.
 pub fn read_plan(path: &Path) -> Result<Plan> {
     let name = path.display().to_string();
     let text = decoding::read_text(path).with_context(|| format!("failed to read {name}"))?;
     Ok(Plan::parse(&name, &text)?)
 }
 
-/// Returns the path `runs/TIME-PID`, for this process's output. It does not create the directory.
+/// Returns the path `TIME-PID` below `runs`, for this process's output. It does not create the directory.
 pub fn timestamped_dir(runs: &Path) -> PathBuf {
     let now = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
     runs.join(format!("{now}-{}", std::process::id()))

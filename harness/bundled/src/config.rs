@@ -10,9 +10,9 @@ use plan::targets::{NodeContext, Peer};
 
 /// Returns the configuration with which `node` first starts.
 pub(super) fn for_node(plan: &Plan, node: &NodeContext) -> store::Config {
-    let spec = &plan.suite.cluster;
+    let (suite_name, spec) = (&plan.suite.suite, &plan.suite.cluster);
     store::Config {
-        cluster: format!("{}-{}", plan.suite.suite, plan.seed),
+        cluster: format!("{suite_name}-{}", plan.seed),
         node: node.name.clone(),
         data: node.data.clone(),
         sync: spec.sync,
@@ -32,7 +32,8 @@ pub(super) fn for_node(plan: &Plan, node: &NodeContext) -> store::Config {
     }
 }
 
-/// Returns the initial members. A spare node, which joins later, lists all nodes so that it can contact any of them.
+/// Returns the members that the configuration of `node` lists: normally those with which the cluster starts. A *spare*
+/// node joins later, when the members may have changed, so it lists all nodes.
 fn members(suite: &Suite, node: &NodeContext) -> Vec<store::Member> {
     let members = suite.member_names();
     let is_spare = !members.contains(&node.name);
@@ -46,19 +47,18 @@ pub(super) fn member_entry(suite: &Suite, peer: &Peer) -> store::Member {
     store::Member { weight, datacentre, rack, ..member }
 }
 
-/// Returns the replication settings for keys whose prefix names no keyspace. A suite cannot configure these settings.
+/// A *keyspace* is a key prefix with its own replication settings. Returns the settings for all other keys.
 fn default_keyspace(plan: &Plan) -> store::Keyspace {
     // In an interactive session (`schism up`), such keys get the settings of the keyspaces, if those all agree.
-    if plan.live_scenario().is_some()
-        && let Ok(shared) = plan.suite.cluster.keyspaces.values().all_equal_value()
-    {
+    let is_interactive = plan.live_scenario().is_some();
+    if is_interactive && let Ok(shared) = plan.suite.cluster.keyspaces.values().all_equal_value() {
         return shared.clone();
     }
     let defaults = store::Keyspace::default();
     if plan.suite.cluster.datacentres.is_empty() || !plan.changes_members() {
         return defaults;
     }
-    // A node may join in a new data centre. With the default `r: 1` and `w: 1`, the members would refuse that node.
+    // A node may join in a new data centre. The store refuses that if read and write quorums have the default of 1.
     store::Keyspace { r: store::Level::Quorum, w: store::Level::Quorum, ..defaults }
 }
 

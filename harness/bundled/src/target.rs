@@ -30,10 +30,10 @@ use crate::{config, validate};
 
 /// The client port when `schism up` starts a cluster for manual use. It is the default port of `redis-cli`.
 const REDIS_PORT: u16 = 6379;
-/// The time within which a failed peer is marked down: it is pinged after 150 ms of silence, and has 500 ms to reply.
+/// The longest time until a failed peer is marked down. A ping follows 150 ms of silence, and times out after 500 ms.
 const FAILURE_DETECTION_TIMEOUT: Duration = Duration::from_millis(750);
-/// The operations per second with which `schism sweep` loads every configuration that it compares.
-const SWEEP_RATE: u32 = 900;
+/// The request rate that `schism sweep` uses when it compares quorum sizes, summed over all of them.
+const SWEEP_OPERATIONS_PER_SECOND: u32 = 900;
 /// The capability to crash a node at a named point in its code.
 pub(crate) const CRASH_POINTS: Capability = Capability::Custom("named crash points");
 /// The capability of a node to refuse a data directory that belongs to another node or cluster.
@@ -47,9 +47,9 @@ pub struct BundledStore;
 impl Target for BundledStore {
     fn describe(&self, _: &[String]) -> TargetInfo {
         let quorums = Quorums {
-            strict: true,
+            strict: true, // Only a key's own replicas count towards a quorum.
             failure_detection: Some(FAILURE_DETECTION_TIMEOUT),
-            rate: Some(SWEEP_RATE),
+            rate: Some(SWEEP_OPERATIONS_PER_SECOND),
             ..Quorums::default()
         };
         TargetInfo {
@@ -76,8 +76,8 @@ impl Target for BundledStore {
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
-        let (schism, path) =
-            (node.schism_program.to_string_lossy(), node.directory.join(CONFIG_FILE));
+        let schism = node.schism_program.to_string_lossy();
+        let path = node.directory.join(CONFIG_FILE);
         let mut launch = Launch::new([&*schism, "node", "--config", &path.to_string_lossy()]);
         if let Some(bug) = plan.suite.bug {
             launch.command.extend(["--bug".to_owned(), bug.to_string()]);
@@ -86,7 +86,7 @@ impl Target for BundledStore {
         let config = serialized.context("failed to write its configuration")?;
         launch.files.insert(CONFIG_FILE.to_owned(), config);
         let mut environment = marks::environment(&node.directory); // Makes the node record code coverage.
-        // This acts as `insecure: true` in the configuration. Earlier releases, which a run may start, reject that key.
+        // This sets `insecure: true`. We use a variable because a run may start an old release that rejects the key.
         environment.insert(INSECURE_VARIABLE.to_owned(), "1".to_owned());
         Ok(Launch { environment, startup_timeout: node.timeouts.startup(), ..launch })
     }
@@ -118,10 +118,10 @@ impl ClientEnvironment for BundledStore {
 #[async_trait]
 impl Replicas for BundledStore {
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
-        let busy = BackgroundWork::from_info(&control::info(node.address, timeout).await?)?
-            .describe_pending();
+        let info = control::info(node.address, timeout).await?;
+        let pending_work = BackgroundWork::from_info(&info)?.describe_pending();
         let digests = control::merkle_roots(node.address, timeout).await?;
-        Ok(ReplicaState { busy, digests, position: None })
+        Ok(ReplicaState { busy: pending_work, digests, position: None }) // There is no replicated log.
     }
 
     async fn status(&self, node: &NodeContext, timeout: Duration) -> Result<Status> {
@@ -143,7 +143,7 @@ impl Replicas for BundledStore {
     }
 }
 
-/// Returns the bugs that `schism node --bug` can plant.
+/// Returns the deliberate bugs that `schism node --bug` can switch on, to test that the checkers find them.
 pub fn bugs() -> Vec<PlantedBug> {
     Bug::ALL.iter().map(|bug| PlantedBug { name: bug.name(), about: bug.story() }).collect()
 }

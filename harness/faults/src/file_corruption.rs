@@ -1,8 +1,8 @@
 //! The `file-corruption` fault: corrupts a data file for good. The `corruption` fault, in contrast, is temporary.
 //!
-//! The node may exit when it notices the corruption, at once or much later. That is correct behaviour, and the harness
-//! restarts it with an empty directory. Any corrupted node can thus lose its data at any time, so a suite may corrupt
-//! only a minority of nodes, and may not destroy other disks. In a one-node cluster, the intact files are restored.
+//! A node may exit when it notices the corruption, at once or much later. That is correct, and the harness restarts it
+//! with an empty directory. So a suite may corrupt only a minority of nodes, and may not destroy other disks. A cluster
+//! of one node has no other copy of its data, so that node gets its intact files back instead.
 
 use std::slice::from_ref;
 
@@ -51,7 +51,7 @@ impl FileCorruptionSpec {
 /// The state of one active `file-corruption` fault.
 pub struct FileCorruption {
     act: FileCorruptionAct,
-    /// Whether `inject` has killed the node or, in the mode `old-copy`, has saved a copy of its files.
+    /// Whether the first step has succeeded. That step kills the node. In the mode `old-copy`, it copies the files.
     has_begun: bool,
     /// Whether the node was restarted on a corrupted file, and has not yet recovered from that restart.
     is_recovering: bool,
@@ -83,18 +83,18 @@ impl Fault for FileCorruption {
 
     fn validate(_: &FileCorruptionSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let invalid = |message: &str| Err(ValidationError::at(path, message));
-        // A fault on the leader corrupts one node that is unknown yet. It adds the list of nodes that may lead.
+        // The leader is unknown until run time. So for each fault on the leader, we collect the nodes that could lead.
         let (mut corrupted, mut leader_candidates) = (Vec::new(), Vec::new());
-        for fault in faults_and_steps(suite, path)? {
+        for fault in expand_scenarios(suite, path)? {
             if let Ok(ResolvedSpec { spec, follows_leader, role, .. }) =
-                ResolvedSpec::new(fault, suite, None, path)
-                && let Some(other) = spec.options::<Self>()
+                ResolvedSpec::new(fault, suite, /* rng */ None, path)
+                && let Some(corruption) = spec.options::<Self>()
             {
                 if !follows_leader {
-                    corrupted.extend(other.victim_options(suite).nodes);
-                } else if other.every.is_none() {
-                    leader_candidates
-                        .push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
+                    corrupted.extend(corruption.victim_options(suite).nodes);
+                } else if corruption.every.is_none() {
+                    let candidates = role.map(|_| corruption.nodes.clone());
+                    leader_candidates.push(candidates.unwrap_or_else(|| suite.node_names()));
                 } else {
                     return invalid(
                         "could corrupt a majority as the leader changes; use `at`, or name the nodes",
@@ -154,7 +154,7 @@ impl Fault for FileCorruption {
 }
 
 /// Returns the suite's faults, with each scenario replaced by the faults that it starts.
-fn faults_and_steps<'s>(
+fn expand_scenarios<'s>(
     suite: &'s Suite,
     path: &[PathSegment],
 ) -> ValidationResult<Vec<&'s FaultSpec>> {

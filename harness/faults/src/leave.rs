@@ -3,7 +3,8 @@
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The fault's *act* (planned injection) lists candidate nodes. At run time, it picks the first that can leave.
+/// The `leave` fault. The members at run time are unknown in advance. So each planned injection (an `Act`) lists
+/// candidate nodes, and `narrow_to_eligible` later keeps the first one that can leave.
 pub struct Leave;
 
 impl Fault for Leave {
@@ -22,7 +23,7 @@ impl Fault for Leave {
         node_selection: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster],
-        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
+        // How `schism explore` adds this fault to random tests: (label, relative frequency, options in YAML).
         explore_presets: &[("leave", 12, "at: 500ms, lasting: 6s")],
     };
 
@@ -31,21 +32,21 @@ impl Fault for Leave {
     }
 
     fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
+        membership::draw_change(&spec.nodes, cx, rng, |candidates, _| candidates)
     }
 
     fn narrow_to_eligible(
-        act: &Vec<String>,
+        candidates: &Vec<String>,
         members: &MembershipSnapshot,
     ) -> Result<Vec<String>, String> {
-        Ok(vec![members.first_removable(act).ok_or("no member can leave now")?.clone()])
+        Ok(vec![members.first_removable(candidates).ok_or("no member can leave now")?.clone()])
     }
 
-    fn describe_act(act: &Vec<String>) -> ActInfo {
-        ActInfo::new(act, act.join(" or "))
+    fn describe_act(candidates: &Vec<String>) -> ActInfo {
+        ActInfo::new(candidates, candidates.join(" or "))
     }
 
-    fn nemesis(act: Vec<String>) -> MembershipChange {
-        MembershipChange::new(Change::Leave { node: act[0].clone() })
+    fn nemesis(chosen: Vec<String>) -> MembershipChange {
+        MembershipChange::new(Change::Leave { node: chosen[0].clone() })
     }
 }

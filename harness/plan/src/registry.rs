@@ -1,6 +1,6 @@
-//! The targets (databases under test) and faults that suites can name. A *ready-made* target is a built-in YAML one.
-//! The program that links this crate supplies the built-in entries with [`BuiltIns`], and library users add theirs at
-//! run time. The registry is a global, because parsing looks names up and serde cannot pass it any context.
+//! The targets (databases under test) and faults that a suite (a test definition) can name. The program supplies the
+//! built-in entries through [`BuiltIns`], and library users add theirs at run time. The registry is a global, because
+//! the suite parser looks names up and serde cannot pass it any context.
 
 use std::sync::{Arc, LazyLock, PoisonError, RwLock, RwLockReadGuard};
 
@@ -11,7 +11,7 @@ use super::fault::FaultKind;
 use super::suite::{PlantedBug, ValidationError, ValidationResult};
 use super::targets::{Description, ReadyMadeTarget, Target, TargetSpec};
 
-/// Builds a target from its description, and from the ready-made target that it inherits from with the key `like`.
+/// Builds a target from a YAML description. The second argument is the built-in target that its key `like` extends.
 pub type BuildTarget =
     fn(&Description, Option<&ReadyMadeTarget>) -> ValidationResult<Arc<dyn Target>>;
 
@@ -19,7 +19,7 @@ pub type BuildTarget =
 pub struct Registry {
     /// The targets that are written in Rust. The first is the default.
     pub targets: Vec<Arc<dyn Target>>,
-    /// The targets that are written in YAML.
+    /// The built-in targets that are written in YAML, such as etcd. The code calls them *ready-made*.
     pub ready_made: &'static [ReadyMadeTarget],
     /// Builds the targets that YAML or a Compose file describes.
     pub build_target: BuildTarget,
@@ -37,8 +37,9 @@ pub struct BuiltIns(pub fn() -> Registry);
 inventory::collect!(BuiltIns);
 
 static REGISTRY: LazyLock<RwLock<Registry>> = LazyLock::new(|| {
-    let built_ins = inventory::iter::<BuiltIns>.into_iter().next();
-    RwLock::new(built_ins.expect("the crate `harness` is linked, and submits its built-ins").0())
+    let first = inventory::iter::<BuiltIns>.into_iter().next();
+    let BuiltIns(build) = first.expect("the crate `harness` is linked, and submits its built-ins");
+    RwLock::new(build())
 });
 
 fn read_registry() -> RwLockReadGuard<'static, Registry> {
@@ -46,19 +47,20 @@ fn read_registry() -> RwLockReadGuard<'static, Registry> {
 }
 
 fn name_of(target: &dyn Target) -> String {
-    target.describe(&["n1".to_owned()]).name
+    target.describe(/* node names */ &["n1".to_owned()]).name
 }
 
-/// Adds a target. It may replace a ready-made target of the same name only if that one's client is a subprocess or S3.
+/// Adds a target that is written in Rust. Some ready-made targets use a subprocess or the S3 protocol as their client.
+/// The new target may take the name of such a target, and then replaces it.
 ///
 /// *Panics* if any other target has its name, or if the target has no port.
 pub fn add_target(target: Arc<dyn Target>) {
     let info = target.describe(&["n1".to_owned()]);
     let name = &info.name;
-    let replaces = find_ready_made(name).is_some_and(|base| {
+    let may_replace = find_ready_made(name).is_some_and(|base| {
         matches!(base.description().client, Some(Protocol::Command(_) | Protocol::S3))
     });
-    assert!(replaces || !target_names().contains(name), "there is a target `{name}` already");
+    assert!(may_replace || !target_names().contains(name), "there is a target `{name}` already");
     assert!(!info.ports.is_empty(), "the target `{name}` must have a port for clients");
     REGISTRY.write().unwrap_or_else(PoisonError::into_inner).targets.push(target);
 }
@@ -71,12 +73,12 @@ fn rust_target(name: &str) -> Option<Arc<dyn Target>> {
     rust_targets().into_iter().find(|target| name_of(&**target) == name)
 }
 
-/// Returns all targets that are written in YAML.
+/// Returns the built-in targets that are written in YAML.
 pub fn ready_made_targets() -> &'static [ReadyMadeTarget] {
     read_registry().ready_made
 }
 
-/// Returns the YAML target of this name, unless a registered target replaces it.
+/// Returns the YAML target of this name, unless a Rust target has replaced it.
 pub fn find_ready_made(name: &str) -> Option<&'static ReadyMadeTarget> {
     ready_made_targets().iter().find(|target| target.name == name && rust_target(name).is_none())
 }
@@ -95,7 +97,7 @@ pub fn resolve_target(spec: Option<&TargetSpec>) -> ValidationResult<Arc<dyn Tar
     let Some(spec) = spec else { return Ok(rust_targets().swap_remove(0)) };
     let (description, build_target) = (spec.description(), read_registry().build_target);
     let Some(name) = description.like.as_ref().filter(|_| description.compose.is_none()) else {
-        return build_target(&description, None);
+        return build_target(&description, /* base */ None);
     };
     if let Some(base) = find_ready_made(name) {
         return build_target(&description, Some(base));
@@ -107,7 +109,7 @@ pub fn resolve_target(spec: Option<&TargetSpec>) -> ValidationResult<Arc<dyn Tar
         let key = if is_named { "cluster.target" } else { "cluster.target.like" };
         return Err(ValidationError::new(key, message));
     };
-    // A Rust target allows only these four keys, so the description must equal one that sets no others.
+    // A suite may set only these four keys for a Rust target. To detect others, compare with a copy that lacks them.
     let Description { program, build, actions, fail_on_log, .. } = description.clone();
     if description
         != (Description { program, build, fail_on_log, actions, ..Description::like(name) })

@@ -1,5 +1,5 @@
-//! Converts suites and faults from and to JSON values by way of YAML text. This keeps the binary small: serde generates
-//! much code for each pair of type and format, and these large types already need that code for YAML.
+//! Converts Rust types from and to JSON values by way of YAML text. This detour keeps the binary small: serde generates
+//! much code for each pair of type and format, and large types such as suites already have that code for YAML.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::ser::Error as _;
@@ -18,14 +18,15 @@ pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     } else {
         serde_yaml::to_string(value)
     };
-    // `resolve` replaces references to secret variables with their values.
+    // Saved files hold a placeholder (a *reference*) instead of each secret. `resolve` puts the real values back.
     let result =
         text.and_then(|text| serde_yaml::from_str(&references::resolve(&text, yaml::BYTES_MAX)));
     // Drop the error's position, which refers to generated text that the user has never seen.
-    result.map_err(|error| parser_error::message_and_position(&error).0)
+    let message_only = |(message, _position)| message;
+    result.map_err(|error| message_only(parser_error::message_and_position(&error)))
 }
 
-/// For `#[serde(with)]`: serializes `value` in the shape of its YAML form, with each secret replaced by a reference.
+/// For `#[serde(with)]`: serializes `value` in the shape of its YAML form, with each secret replaced by a placeholder.
 pub fn serialize<S: Serializer>(value: &impl Serialize, serializer: S) -> Result<S::Ok, S::Error> {
     references::to_yaml(value)
         .and_then(|text| serde_yaml::from_str::<Value>(&text))

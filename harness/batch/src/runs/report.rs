@@ -1,9 +1,9 @@
-//! Builds the report for a record (`batch.json`): one status for each run, the missing results, and the verdict.
+//! Builds the report for a `batch.json` file (a *record*): a status for each run, the missing results, and the verdict.
 //!
-//! A batch runs suites with many seeds. Its record may merge several invocations of `schism`, each of which ran a part
-//! (a *shard*) of it. If a CI job was retried, a suite and seed have several attempts. The worst verdict counts, so a
-//! retry never clears a violation. An attempt without a verdict, such as an interrupted one, counts only if no other
-//! has one. Other commands, such as `explore` (an *exploration*), report a list of test cases, all of which count.
+//! A *batch* runs suites with many seeds. CI may split it into *shards*, one for each invocation of `schism`, and merge
+//! their records. If a CI job was retried, the same suite and seed have several *attempts*. The worst verdict counts,
+//! so a retry never clears a violation. An interrupted attempt has no verdict, and counts only if no other has one.
+//! Other commands, such as `schism explore` (an *exploration*), record a list of *test cases*, all of which count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,8 +40,9 @@ struct MissingShards<'r, T> {
 impl BatchRecord {
     /// Combines the results of all invocations of `schism`, which the field `calls` lists.
     pub fn report(&self) -> Report {
-        let selections = self.calls.iter().filter_map(|call| call.selection.as_ref());
-        let missing_shards = find_missing_shards(selections.filter(|_| self.merged), |batch| {
+        // A `Selection` holds the suites, seeds and shard of one invocation. Only a merged record must have all shards.
+        let batches = self.calls.iter().filter_map(|call| call.selection.as_ref());
+        let missing_shards = find_missing_shards(batches.filter(|_| self.merged), |batch| {
             ((&batch.suites, batch.seeds, &batch.variables), batch.shard)
         });
         let counted = choose_attempts(&self.calls, &missing_shards);
@@ -67,6 +68,7 @@ impl BatchRecord {
         }
 
         let mut report = Report { conclusion, shard, suites, runs, problems, notes };
+        // A suite may require that a known failure occurs. The report becomes invalid if no run has shown it.
         required::check_required_failures(self, &mut report);
         report
     }
@@ -95,7 +97,7 @@ impl BatchRecord {
             let suites = suites.iter().join(", ");
             problems.push(missing.describe(&format!("seeds {seeds} of {suites}{values}")));
         }
-        problems.extend(self.unread.clone());
+        problems.extend(self.unread.clone()); // The errors of records that the merge could not read.
         let invocations = || self.calls.iter();
         if self.merged {
             let shards = invocations().filter_map(|call| call.exploration.as_ref());
@@ -129,9 +131,10 @@ fn choose_attempts<'r>(
             *chosen = attempt;
         }
     };
-    for &MissingShards { present_shard: sibling, ref numbers, .. } in missing_shards {
-        for key in sibling.runs_of_shards(|number| numbers.contains(&number)) {
-            consider((key, &sibling.variables), Status::Missing, None, None);
+    for &MissingShards { present_shard, ref numbers, .. } in missing_shards {
+        let variables = &present_shard.variables;
+        for key in present_shard.runs_of_shards(|number| numbers.contains(&number)) {
+            consider((key, variables), Status::Missing, None, None);
         }
     }
     for invocation in invocations {

@@ -1,6 +1,6 @@
-//! Derives the verdict of `schism compare` for two sets of runs, the *sides* `before` and `after`. The verdict is
-//! invalid if `after` is worse. A *gap* is a reason to distrust the comparison, such as too few runs. It makes the
-//! verdict unknown, unless the user accepts it with a *waiver*. A *ruling* is a verdict together with its gaps.
+//! Derives the verdict of `schism compare` for two sets of runs, the *sides* `before` and `after`. It is invalid if
+//! `after` is worse. A *gap* (the type `Undecided`) is a reason to distrust the comparison, such as too few runs. It
+//! makes the verdict unknown, unless the user accepts it with a *waiver*. A `Ruling` holds the verdict and its gaps.
 
 use checker::{Gap, Reason, Ruling, Undecided, Waiver};
 use itertools::Itertools as _;
@@ -25,7 +25,7 @@ impl MetricChange {
 }
 
 impl Comparison {
-    /// Compares two sides, and collects the gaps that make their measurements unreliable.
+    /// Compares two sides, and collects the gaps. `are_paired` means that the sides took turns on one machine.
     pub(super) fn with_validity_checks(
         before: &ComparisonSide,
         after: &ComparisonSide,
@@ -34,18 +34,15 @@ impl Comparison {
         let mut comparison = Comparison::with_alpha(before, after, are_paired, ALPHA);
         let [old, new] = [before, after].map(ComparisonSide::conditions);
         let mut gaps = conditions::gaps(&old, &new, are_paired);
+        // Percentiles omit failed requests, so error rates are compared too. Every result returned here is a gap.
         let error_checks = conditions::check_error_rates(&old, &new);
         gaps.extend(error_checks.into_iter().map(|result| match result {
             Ok(check) => Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
             Err(gap) => gap,
         }));
-        // Compare again without the time by which the load generator sent requests late. The outcome must be the same.
-        let undelayed = Comparison::with_alpha(
-            &before.without_generator_delay(),
-            &after.without_generator_delay(),
-            are_paired,
-            ALPHA,
-        );
+        // A load generator that sends late inflates latencies. Check that the outcome is the same without that delay.
+        let [before, after] = [before, after].map(ComparisonSide::without_generator_delay);
+        let undelayed = Comparison::with_alpha(&before, &after, are_paired, ALPHA);
         if comparison.is_slower() != undelayed.is_slower() {
             let both = [&comparison, &undelayed].into_iter();
             let worse =
@@ -71,12 +68,12 @@ impl Comparison {
         Comparison { gaps, waived: conditions::waived(&old, &new), ..comparison }
     }
 
-    /// Returns the verdict. A slowdown is no violation if an unwaived gap, such as another machine, could explain it.
+    /// Returns the verdict. A slowdown makes it invalid, unless a gap such as a different machine could be the cause.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         let undecided = self.gaps.iter().cloned().chain(self.inconclusive_gaps()).map(Gap::from);
         let gaps = undecided.chain(self.describe_uncompared().map(Gap::scope)).collect_vec();
-        let is_slower = self.is_slower()
-            && !conditions::are_incomparable(&Ruling::of(false, gaps.clone(), waivers).undecided);
+        let unwaived_gaps = Ruling::of(/* is_violated */ false, gaps.clone(), waivers).undecided;
+        let is_slower = self.is_slower() && !conditions::are_incomparable(&unwaived_gaps);
         let is_violated = is_slower
             || self.properties.iter().any(|property| property.change == Difference::Worse);
         let mut ruling = Ruling::of(is_violated, gaps, waivers);
@@ -110,10 +107,11 @@ impl Comparison {
         details.map(|(problem, names)| Reason::Inconclusive.because(format!("{names}: {problem}")))
     }
 
+    /// Lists what was not compared. These notes (`Gap::scope`) do not affect the verdict.
     fn describe_uncompared(&self) -> impl Iterator<Item = String> {
         let has_gap = self.gaps.iter().any(|gap| gap.reason == Reason::TooFewRuns);
-        let (cells, missing) =
-            (self.unmatched_cells, list_metric_names(self.missing_metrics.iter()));
+        let cells = self.unmatched_cells; // A cell is one configuration of a sweep.
+        let missing = list_metric_names(self.missing_metrics.iter());
         let omissions = [
             (self.lacks_runs() && !has_gap).then(|| "speed, which needs at least three runs on each side".to_owned()),
             (!missing.is_empty()).then(|| format!("figures that some run lacks: {missing}. A p99 needs 1,000 operations in each run")),

@@ -28,13 +28,13 @@ pub(super) struct Generator {
     connections: Vec<Connection>,
     /// The connection at which the next turn starts, so that operations are spread round-robin.
     first_connection: usize,
-    records: Records,
+    payloads: Records,
     timer: PreciseTimer,
     next_tick: Instant,
 }
 
 impl Generator {
-    /// Runs the protocol's setup on the first server, and spreads the connections over all. *Requires* at least one.
+    /// Prepares the database through the first server, then connects to all servers in turn. *Requires* a server.
     pub(super) async fn connect(
         benchmark: &Benchmark,
         servers: &[Server],
@@ -48,11 +48,11 @@ impl Generator {
             let connection = Connection::open(benchmark, node, server.clone()).await;
             connection.with_context(|| format!("failed to connect to {}", server.name()))
         });
-        let values = seed.stream("bench/values");
+        let value_rng = seed.stream("bench/values");
         Ok(Generator {
             connections: try_join_all(opened).await?,
             first_connection: 0,
-            records: Records::new(&benchmark.keyspace, benchmark.value_bytes, values),
+            payloads: Records::new(&benchmark.keyspace, benchmark.value_bytes, value_rng),
             timer: PreciseTimer::new().context("failed to create a timer")?,
             next_tick: Instant::now(),
         })
@@ -84,12 +84,9 @@ impl Generator {
         let mut now = Instant::now();
         let (first, count) = (self.first_connection, self.connections.len());
         for index in (first..count).chain(0..first) {
-            if self.connections[index].receive_and_send(
-                context,
-                source,
-                &mut self.records,
-                &mut now,
-            ) {
+            let (connection, payloads) = (&mut self.connections[index], &mut self.payloads);
+            let has_sent = connection.receive_and_send(context, source, payloads, &mut now);
+            if has_sent {
                 self.first_connection = (index + 1) % count;
             }
         }
@@ -101,8 +98,8 @@ impl Generator {
         if source.is_over(now) && self.connections.iter().all(Connection::is_idle) {
             return Poll::Ready(Ok(()));
         }
-        let due =
-            source.next_due().filter(|_| self.connections.iter().any(Connection::has_free_slot));
+        let can_send = || self.connections.iter().any(Connection::has_free_slot);
+        let due = source.next_due().filter(|_| can_send());
         let wake_at = due.map_or(self.next_tick, |due| due.min(self.next_tick));
         ready!(self.timer.poll_until(context, wake_at))?;
         // The timer has expired. Yield before the next turn, so that the runtime can poll the sockets for readiness.

@@ -1,4 +1,4 @@
-//! Maps register operations to requests of the bundled store. With the option `expiry`, deletes make the key expire.
+//! Translates operations on a register (a key that holds one integer) into Redis requests for the bundled store.
 //!
 //! | operation | request | value recorded in the history |
 //! |---|---|---|
@@ -7,6 +7,9 @@
 //! | `cas` | `SET key new IFEQ old` | `[old, new]`, or `false` if the key did not hold `old` |
 //! | `read` | `GET key` | the integer, or nil |
 //! | `read-replica` | `KV.REPLICA key` | one node's own copy: an integer, nil, or a set of concurrent values |
+//!
+//! The option `expiry` tests key expiry: writes set a very long time to live, and deletes make the key expire.
+//! An `Answer` is the value for the history, paired with a version. Only `read-replica` returns a version.
 
 use bytes::Bytes;
 use checker::{Function, Value};
@@ -47,8 +50,8 @@ impl RespMapping for RegisterMapping {
         connection: &mut Connection,
         invocation: &Invocation,
     ) -> Result<Answer, FailedStep> {
-        let Invocation { f, key, value } = invocation;
-        match (f, value) {
+        let Invocation { f: function, key, value } = invocation;
+        match (function, value) {
             (Function::Read, _) => {
                 let text = read(connection, key).await?;
                 Ok((text.map_or(Value::Nil, |text| Value::Int(self.decode(&text))), None))
@@ -64,10 +67,11 @@ impl RespMapping for RegisterMapping {
             }
             (Function::Delete, _) => {
                 self.deletes += 1;
-                match (self.options.expiry, self.deletes % 2) {
-                    (true, 0) => delete(connection, &["PEXPIRE", key, "0"]).await?,
-                    (true, _) => set(connection, &["SET", key, "expired", "PXAT", "1"]).await?,
-                    (false, _) => delete(connection, &["DEL", key]).await?,
+                let is_even = self.deletes.is_multiple_of(2);
+                match self.options.expiry {
+                    true if is_even => delete(connection, &["PEXPIRE", key, "0"]).await?,
+                    true => set(connection, &["SET", key, "expired", "PXAT", "1"]).await?,
+                    false => delete(connection, &["DEL", key]).await?,
                 }
                 Ok((Value::Nil, None))
             }
@@ -81,7 +85,7 @@ impl RespMapping for RegisterMapping {
                 };
                 Ok((value, Some(version)))
             }
-            _ => Err(unsupported(f)),
+            _ => Err(unsupported(function)),
         }
     }
 }

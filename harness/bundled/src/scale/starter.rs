@@ -1,8 +1,8 @@
 //! Starts the process of a new node for the autoscaler, and tracks whether it has joined the cluster.
 //!
-//! A node must outlive the autoscaler, because it holds a replica of the cluster's data. So it gets a process group of
-//! its own, which Ctrl-C on the terminal does not reach, and its output goes to a file. To restart it after a crash or
-//! a reboot, the key `target.start` of the policy file can run it under a supervisor, such as `systemd-run`.
+//! A node holds data, so it must outlive the autoscaler. It gets its own process group, which Ctrl-C does not reach,
+//! and its output goes to a file. Its start command comes from the autoscaler's configuration, the *policy file*. That
+//! command can use a supervisor, such as `systemd-run`, to restart the node after a crash or a reboot.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -34,7 +34,8 @@ pub(super) struct JoiningNode {
     log: PathBuf,
 }
 
-/// Starts `node`, the `number`-th in the policy file, with an empty directory. It joins the members listed in `map`.
+/// Starts `node`, the `number`-th in the policy file, with an empty directory. It will serve clients at the address
+/// `client`, and join the members listed in `map`. `definition` holds the templates of its command and files.
 pub(super) fn start(
     definition: &YamlTarget,
     directory: &Path,
@@ -48,7 +49,7 @@ pub(super) fn start(
         std::path::absolute(directory).context("failed to find the working directory")?;
     let variables = template_variables(node, number, client, &absolute_dir, template_members(map));
     let Launch { command, environment, files, .. } =
-        definition.render_launch(variables.clone(), None)?;
+        definition.render_launch(variables.clone(), /* program */ None)?;
     archive_directory(&variables.home)?;
     for (name, text) in files {
         batch::write_text(&text, &variables.home.join(name))?;
@@ -70,7 +71,7 @@ pub(super) fn start(
     Ok(JoiningNode { node: node.to_owned(), child, started_at: Instant::now(), log })
 }
 
-/// The state of a node that was started. The strings are messages for the log in which the autoscaler explains itself.
+/// The state of a node that was started. The strings are messages for the autoscaler's log.
 pub(super) enum JoinProgress {
     Joining(String),
     Joined,
@@ -83,9 +84,9 @@ impl JoiningNode {
         if map.has_member(&self.node) {
             return Ok(JoinProgress::Joined);
         }
-        let (node, log, took) = (&self.node, self.log.display(), self.started_at.elapsed());
+        let (node, log, elapsed) = (&self.node, self.log.display(), self.started_at.elapsed());
         match self.child.try_wait().context("failed to ask for the state of a process")? {
-            Some(status) if !status.success() || took > JOIN_TIMEOUT => {
+            Some(status) if !status.success() || elapsed > JOIN_TIMEOUT => {
                 let tail = logs::tail(&self.log, LOG_TAIL_BYTES).unwrap_or_default();
                 let end = tail.trim().replace('\n', " | ");
                 Ok(JoinProgress::Failed(format!("has not joined ({status}); end of {log}: {end}")))
@@ -109,7 +110,7 @@ fn template_members(map: &ClusterMap) -> Vec<TemplateNode> {
     members.collect()
 }
 
-/// Moves a `node_dir` left from an earlier membership to `NAME.old`, replacing that, because a node must join empty.
+/// A node must join empty, so this renames an existing `node_dir` to `NAME.old`. An older `NAME.old` is deleted.
 fn archive_directory(node_dir: &Path) -> Result<()> {
     if !node_dir.exists() {
         return Ok(());

@@ -1,7 +1,7 @@
 //! Decides whether a node's exit is a crash, and applies its Docker-style restart policy, with exponential backoff.
 //!
-//! When a fault kills a node, the policy is suspended until the fault restarts the node. The same holds if the node was
-//! already waiting out its backoff, or if the fault made it exit indirectly, for example through a disk error.
+//! A node that a fault has stopped stays down until that fault restarts it, so its policy is suspended meanwhile. This
+//! includes indirect exits, such as after an injected disk error. It also cancels a restart that was already scheduled.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,17 +32,16 @@ pub struct Supervision {
     pub(super) has_new_process: bool,
     /// The uptime at which the startup loop last ran the health check of this process.
     pub(super) health_checked_at: Duration,
-    /// False while the cluster starts up. During that time, an exit is no crash as long as the policy restarts the
-    /// node.
+    /// False while the cluster starts up. During startup, a node may exit if its policy restarts it.
     pub(super) has_test_begun: bool,
-    /// Whether the node gets no faults, like a one-off job, and has exited with code 0.
+    /// Whether the node has finished its work: it is exempt from faults, as a one-off job is, and exited with code 0.
     pub has_completed: bool,
     backoff: Option<Backoff>,
     restart_delay: Duration,
     restarts: u32,
     /// The crashes that have yet to be reported.
     pub(crate) crashes: Vec<UnplannedExit>,
-    /// The exits that do not count as crashes, because they were allowed and the policy has restarted the node.
+    /// The exits that were allowed, such as during startup, and after which the policy restarted the node.
     pub tolerated_exits: Vec<UnplannedExit>,
     /// The task that runs the target's `after-start` hook. Dropping the set cancels it.
     after_start: JoinSet<()>,
@@ -96,7 +95,7 @@ impl Cluster {
         })
     }
 
-    /// Returns the nodes that exited although no fault explains it. Each crash is returned once.
+    /// Returns the nodes that exited although no fault explains it. Each is returned once, as an entry for the history.
     pub fn take_crashes(&mut self) -> Result<Vec<notes::Crash>> {
         let mut crashes = Vec::new();
         for (name, node) in &mut self.nodes {
@@ -126,7 +125,7 @@ impl Node {
         self.launch.restart != RestartPolicy::Never
     }
 
-    /// Returns for how long the current process has run. `None`: there is none.
+    /// Returns how long the current process has run, or `None` if there is no process.
     pub fn uptime(&self) -> Option<Duration> {
         self.supervision.started_at.filter(|_| self.is_started).map(|start| start.elapsed())
     }
@@ -137,9 +136,8 @@ impl Node {
         self.supervision.started_at = Some(Instant::now());
         self.supervision.first_started_at.get_or_insert_with(Instant::now);
         self.supervision.has_new_process = true;
-        let node = Arc::clone(&self.probe.node);
-        self.supervision.after_start =
-            self.probe.after_start.begin(node, self.launch.after_start.clone());
+        let (hook_runner, node) = (&self.probe.after_start, Arc::clone(&self.probe.node));
+        self.supervision.after_start = hook_runner.begin(node, self.launch.after_start.clone());
     }
 
     /// Suspends the restart policy of a node that is not running. If this cancels a scheduled restart, returns the exit

@@ -1,5 +1,5 @@
-//! Selects the links that a network fault affects: from a random partition *shape*, from fixed groups, or around chosen
-//! nodes. As in Jepsen, a `Grudge` is a set of directed links. `path` is always the YAML path for errors.
+//! Selects the links that a network fault affects: a random partition, fixed groups, or the links of chosen nodes. As
+//! in Jepsen, a `Grudge` is a set of directed links. A `path` parameter is the YAML location that errors point to.
 
 use std::collections::BTreeSet;
 
@@ -68,16 +68,17 @@ impl Shape {
     }
 }
 
-/// Returns a random partition of this shape. It avoids isolating a data centre that another fault has destroyed.
+/// Returns a random partition of this shape. `context` has the suite and the faults that are already planned.
 fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
     let all = context.suite.node_names();
     if shape != Shape::Datacentre {
         return draw_shape(shape, &all, rng);
     }
+    // A membership fault may destroy a whole data centre at the same time. Isolating that one would have no effect.
     let is_lost = |nodes: &[String]| {
         context.planned.iter().any(|other| {
-            let lost = other.act.changes_members() && other.act.reserved_nodes() == nodes;
-            lost && context.may_overlap(other)
+            let destroys_all = other.act.changes_members() && other.act.reserved_nodes() == nodes;
+            destroys_all && context.may_overlap(other)
         })
     };
     let mut centres: Vec<(&String, &Vec<String>)> =
@@ -85,13 +86,12 @@ fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng)
     if centres.iter().any(|(_, nodes)| !is_lost(nodes)) {
         centres.retain(|(_, nodes)| !is_lost(nodes));
     }
-    let inside = centres[rng.random_range(0..centres.len())].1.clone();
+    let (_name, inside) = centres[rng.random_range(0..centres.len())];
     let outside = all.into_iter().filter(|node| !inside.contains(node)).collect();
-    Grudge::split(&[inside, outside])
+    Grudge::split(&[inside.clone(), outside])
 }
 
-/// Returns a partition of this shape, with `nodes` in a random order. *Requires* a shape other than
-/// [`Shape::Datacentre`].
+/// Shuffles `nodes`, and partitions them in this shape. *Requires* a shape other than [`Shape::Datacentre`].
 fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
     let nodes = shuffled(nodes, rng);
     let (minority, majority) = nodes.split_at((nodes.len() - 1) / 2);
@@ -136,8 +136,9 @@ pub struct LinkSelection<'a> {
 }
 
 impl LinkSelection<'_> {
-    /// Whether a fault on the leader may include other nodes. A plan uses the node with the most affected links as a
-    /// placeholder for the leader. In a one-way partition with equal sides, that node could be on the wrong side.
+    /// Whether a fault that targets the leader may put other nodes on the leader's side.
+    /// The leader is unknown when we plan, so at run time it takes the place of the node with the most affected links.
+    /// In a one-way partition with equal sides, that node could be on the wrong side. So there the leader stays alone.
     pub fn may_add_nodes_to_leader(&self) -> bool {
         self.direction.is_both() || !self.common.at_once.is_one()
     }

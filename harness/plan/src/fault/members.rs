@@ -1,8 +1,7 @@
 //! A snapshot of a running cluster's members, from which membership faults (join, leave, replace) choose their nodes.
 //!
-//! A plan cannot predict the membership, because a change takes as long as its data transfer. So a planned change lists
-//! candidate nodes in a random order, and the first eligible one is chosen when the fault begins. If none is eligible,
-//! the fault waits, and is cancelled at its planned end. Other faults may kill or pause any node meanwhile.
+//! A plan cannot know who the members will be. It therefore lists candidate nodes for each change, and the run picks
+//! the first eligible one. If none is eligible, the fault waits until its planned end, and is then cancelled.
 //!
 //! A *spare* is a node that has not joined. A member's *weight* is its share of the hash ring; at 0 it holds no keys.
 
@@ -18,9 +17,9 @@ pub struct MembershipSnapshot {
     pub weights: Weights,
     /// The spare nodes, each with the weight that it would join with.
     pub spares: Weights,
-    /// Members that are not running, or whose process another fault has *reserved* in order to kill or pause it.
+    /// Members that are down, or that another fault has *reserved*, which means that it will kill or pause them.
     pub busy: BTreeSet<String>,
-    /// The largest number of replicas that any keyspace has in each data centre.
+    /// The highest replication factor of any keyspace. Each data centre needs this many members that hold keys.
     pub replicas: usize,
     /// The data centre of each node.
     pub datacentres: BTreeMap<String, String>,
@@ -39,10 +38,8 @@ impl MembershipSnapshot {
 
     /// Whether the data centre of `node` still has enough key-holding members for all replicas if `node` gets `weight`.
     pub fn has_enough_replicas_with(&self, node: &str, weight: u32) -> bool {
-        let weights = self
-            .weights
-            .iter()
-            .filter(|(other, _)| self.datacentre_of(other) == self.datacentre_of(node));
+        let centre = self.datacentre_of(node);
+        let weights = self.weights.iter().filter(|(other, _)| self.datacentre_of(other) == centre);
         let others = weights.filter(|(other, weight)| *other != node && **weight > 0).count();
         others + usize::from(weight > 0) >= self.replicas
     }
@@ -68,23 +65,26 @@ impl MembershipSnapshot {
 }
 
 impl PlannedFault {
-    /// Returns this fault with a member in place of each spare that it targets, because a fault on a spare has no
-    /// effect. It avoids members that an overlapping fault in `planned` reserves, which would be restarted too early.
+    /// A fault on a spare has no effect, so this returns a copy of the fault that targets a member instead. `planned`
+    /// lists all faults of the run. The field `act` is the fault's concrete injection, such as "kill n2".
     #[must_use]
     pub fn with_spares_replaced(
         &self,
         snapshot: &MembershipSnapshot,
         planned: &[PlannedFault],
     ) -> PlannedFault {
+        // Two overlapping faults must not reserve the same node: the first to end would restart it too early.
         let is_reserved = |node: &String| {
             let mut reservers = planned.iter().filter(|other| other.may_reserve(node));
             !self.act.reserved_nodes().is_empty()
                 && reservers.any(|other| other.may_overlap(self.at..self.end()))
         };
+        // `leader` is the node that stands for the real leader in the plan, so it cannot also replace a spare.
         let members: Vec<&String> =
             snapshot.weights.keys().filter(|node| self.leader.as_ref() != Some(node)).collect();
         let mut act = self.act.clone();
         for spare in snapshot.spares.keys() {
+            // `subjects` are the candidates of a membership change, and `nodes` are all affected nodes.
             let targeted =
                 if act.changes_members() { act.subjects.clone() } else { act.nodes.clone() };
             // A network fault needs a swap only if it affects no link between members. Any member can then be used.
@@ -100,7 +100,7 @@ impl PlannedFault {
             };
             let eligible: Vec<&&String> = members.iter().filter(is_eligible).collect();
             if targeted.contains(spare) && misses_member_links && !eligible.is_empty() {
-                // The fault's number selects the member, so that a replay makes the same choice.
+                // `self.fault` is the fault's number. Choosing by it makes a replay pick the same member.
                 act = act.with_nodes_swapped(spare, eligible[self.fault as usize % eligible.len()]);
             }
         }

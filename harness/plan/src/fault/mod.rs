@@ -1,11 +1,12 @@
-//! The planning code that all faults share. It *draws* their times, nodes and links: it chooses them at random.
+//! The code that all faults share for planning, which happens before a run starts.
 //!
 //! ```text
 //! FaultSpec (suite) -draw(seed)-> Act (plan) -> Nemesis (run)
 //! ```
 //!
-//! A suite (a test definition) asks for a kind of fault. Drawing turns that into [`Act`]s: concrete injections, such as
-//! "kill n2", which the plan stores. At run time a `Nemesis` carries out each act. Each kind implements [`Fault`].
+//! A suite (a test definition) asks for a kind of fault, such as `kill`. To *draw* the fault is to choose its times,
+//! nodes and links at random. The results are [`Act`]s: concrete injections, such as "kill n2", which the plan stores.
+//! At run time a `Nemesis` (Jepsen's term for a fault injector) carries out each act. Each kind implements [`Fault`].
 
 mod act;
 mod affected;
@@ -49,11 +50,11 @@ pub use crate::{fault_options, impl_affected};
 pub struct DrawContext<'a> {
     /// The suite that is being planned.
     pub suite: &'a Suite,
-    /// The faults that are already planned. Some reserve their nodes, which this fault must then avoid.
+    /// The faults that are already planned. This fault must avoid nodes that they kill or pause at the same time.
     pub planned: &'a [PlannedFault],
     /// The period that the fault's timing options have selected. The acts are placed within it.
     pub window: FaultPeriod,
-    /// Whether the fault's nodes depend on which node is the leader, so that it may hit any node at run time.
+    /// Whether the fault selects nodes relative to the leader. The leader is not known yet, so any node may be hit.
     pub follows_leader: bool,
 }
 

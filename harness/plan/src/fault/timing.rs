@@ -1,8 +1,9 @@
 //! When a fault begins and how long it lasts, and the macro that adds these options to every fault.
 //!
-//! A fault in a suite sets one of three keys. With `every` it repeats at random times. With `at` it occurs once, at a
-//! fixed offset into the *faults phase*, which follows the warm-up. With `after-operations` it occurs once, when
-//! clients have invoked that many operations, which is the same point of the workload on fast and slow machines.
+//! A run has a warm-up, and then a *faults phase*. Each fault of a suite sets one of three keys:
+//! - `every`: the fault repeats at random times.
+//! - `at`: it occurs once, at this offset into the faults phase.
+//! - `after-operations`: it occurs once, after this many client operations, however fast the machine is.
 
 use std::time::Duration;
 
@@ -18,11 +19,11 @@ const LASTING_MIN: Duration = Duration::from_millis(1);
 /// The shortest mean time from the start of one fault to the start of the next.
 const PERIOD_MIN: Duration = Duration::from_millis(10);
 
-/// Declares a fault's options struct. It has the given fields, and the options for nodes and timing that all faults
-/// share. It derives the serde and schemars traits, so a field can have `#[serde(default = "function")]`.
+/// Declares a fault's options struct, with the given fields plus the node and timing options that all faults share. It
+/// derives the serde and schemars traits. We use a macro because `#[serde(flatten)]` loses the positions of errors.
 ///
-/// If a field holds node selectors (such as `n1` or `leader`), add `selector: FIELD` after the struct for a list, or
-/// `selectors: FIELD` for a list of lists. A shared struct with `#[serde(flatten)]` would lose the positions of errors.
+/// A *selector* names nodes, as `n1` or `leader` does. If one of your fields is a list of selectors, write `selector:
+/// FIELD` after the struct. If it is a list of such lists, write `selectors: FIELD`.
 ///
 /// ```text
 /// fault_options! {
@@ -35,14 +36,14 @@ const PERIOD_MIN: Duration = Duration::from_millis(10);
 /// ```
 #[macro_export]
 macro_rules! fault_options {
-    ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* } $($selectors:tt)*) => {
+    ($(#[$about:meta])* pub struct $name:ident { $($own_fields:tt)* } $($selectors:tt)*) => {
         $crate::fault_options! {
-            @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } $($selectors)*
+            @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own_fields)* } $($selectors)*
         }
     };
     // With `@open`, the struct accepts unknown keys, which a custom fault parses itself.
     (
-        @open $(#[$about:meta])* pub struct $name:ident { $($own:tt)* }
+        @open $(#[$about:meta])* pub struct $name:ident { $($own_fields:tt)* }
         $(selector: $list:ident)? $(selectors: $lists:ident)?
     ) => {
         #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
@@ -58,7 +59,7 @@ macro_rules! fault_options {
             #[serde(default, skip_serializing_if = "::plan::fault::AtOnce::is_one")]
             #[schemars(extend("default" = "one"))]
             pub at_once: $crate::fault::AtOnce,
-            $($own)*
+            $($own_fields)*
             /// Mean time from the end of one fault to the start of the next.
             #[serde(default, with = "::plan::suite::maybe_duration", skip_serializing_if = "Option::is_none")]
             #[schemars(with = "::plan::schema::values::DurationText")]
@@ -109,14 +110,14 @@ pub trait FaultOptions: std::fmt::Debug {
     /// Returns each list of node selectors (such as `n1` or `leader`) with its YAML key, `nodes` first.
     fn selectors_mut(&mut self) -> Vec<(&'static str, &mut Vec<String>)>;
 
-    /// Returns a copy of the common options.
+    /// Returns the options for nodes and timing.
     fn common(&self) -> super::CommonOptions;
 }
 
 /// When a fault begins, and how long it lasts. *Invariant*: exactly one of the first three fields is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FaultTiming {
-    /// Mean time from the end of one fault to the start of the next. Each gap is 0.5 to 1.5 times the mean.
+    /// Mean time from the end of one fault to the start of the next. Each pause is 0.5 to 1.5 times the mean.
     pub every: Option<Duration>,
     /// The start time, relative to the start of the faults phase.
     pub at: Option<Duration>,
@@ -138,7 +139,7 @@ pub struct FaultPeriod {
 }
 
 impl FaultTiming {
-    /// Chooses the periods (*windows*) in which one fault of the suite is active. All end within the faults phase.
+    /// Chooses the random periods in which one fault of the suite is active. All end within the faults phase.
     pub(crate) fn draw_windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
         let (begin, end) = (phases.warm_up, phases.warm_up + phases.faults);
         let FaultTiming { every, at, after_operations, lasting } = self;
@@ -147,15 +148,15 @@ impl FaultTiming {
             let at = at.map_or(latest, |at| begin + at);
             return vec![FaultPeriod { at, lasting, after_operations }];
         };
-        let mut windows = Vec::new();
+        let mut periods = Vec::new();
         let mut now = begin;
         loop {
             let at = now + jittered(every, rng);
             let lasting = jittered(lasting, rng);
             if at + lasting > end {
-                return windows;
+                return periods;
             }
-            windows.push(FaultPeriod { at, lasting, after_operations: None });
+            periods.push(FaultPeriod { at, lasting, after_operations: None });
             now = at + lasting;
         }
     }

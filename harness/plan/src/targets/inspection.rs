@@ -25,12 +25,12 @@ pub trait Inspector: Send + Sync {
     /// Returns the state of the failure detector of `node`.
     async fn peer_view(&self, node: &NodeContext, timeout: Duration) -> Result<PeerView>;
 
-    /// Returns the environment variables that make `node` log its internal events. If it runs on this machine
-    /// (`is_local`), they also make it trace its requests.
+    /// Returns the environment variables that make `node` log its internal events. `is_local` says whether the node
+    /// runs on this machine. If so, the variables also turn on request tracing.
     fn recording_environment(&self, node: &NodeContext, is_local: bool)
     -> BTreeMap<String, String>;
 
-    /// Parses the `text` of the nodes' `marks` files, which list the instrumented code paths that the nodes reached.
+    /// Parses the `text` of the nodes' coverage files. A *mark* is a named point in the code that a node has reached.
     fn recorded_marks(&self, text: &str) -> Marks;
 }
 
@@ -56,7 +56,7 @@ impl fmt::Display for KeyReport {
 pub struct PeerView {
     /// The nodes that it has marked down.
     pub down: Vec<String>,
-    /// The nodes whose heartbeats it misses, but which it has not marked down because too few peers miss them too.
+    /// The nodes whose heartbeats it misses. It marks them down only once enough other nodes miss them too.
     pub suspected: Vec<String>,
     /// The number of writes that it stores for hinted handoff.
     pub hints: u64,

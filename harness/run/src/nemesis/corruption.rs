@@ -8,9 +8,10 @@ use super::FaultScheduler;
 use crate::nemesis::fault::Evidence;
 
 impl FaultScheduler {
-    /// Restarts each node that exited on corrupted data with an empty directory, unless an active fault controls it. In
-    /// a one-node cluster that would lose all data, so a backup from before the corruption is restored instead. If an
-    /// operation has succeeded since that backup, the node stays down. Returns whether any node was restarted.
+    /// Restarts the nodes that exited on corrupted data, unless an active fault has reserved them for its own use.
+    /// Returns whether it restarted any.
+    /// A node normally gets an empty directory. The only node of a cluster gets a backup from before the corruption
+    /// instead. If a client operation has succeeded since then, the backup may be outdated, so the node stays down.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
         let (reserved, mut any_restarted) = (self.reserved_nodes(), false);
         let nodes = cluster.nodes().iter();
@@ -29,12 +30,12 @@ impl FaultScheduler {
                 cluster.node(&node)?.runs_on_corrupt_data = false;
                 (false, format!("{exit}; it has the only copy of its data, and stays down"))
             };
-            // Add the outcome to the fault's evidence if that is still open. Otherwise list it as not checked.
-            match self.recovering.values_mut().find(|state| {
-                state.planned.act.has_tag(FaultTag::KeepsCorruption)
-                    && state.restarted_nodes.contains(&node)
+            // `recovering` holds the ended faults whose effects are still being recorded. Ours may be among them.
+            match self.recovering.values_mut().find(|fault| {
+                fault.planned.act.has_tag(FaultTag::KeepsCorruption)
+                    && fault.restarted_nodes.contains(&node)
             }) {
-                Some(state) => state.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome),
+                Some(fault) => fault.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome),
                 None => self.recorder.record_unchecked(format!(
                     "whether an earlier file corruption is why {node} {outcome}"
                 ))?,

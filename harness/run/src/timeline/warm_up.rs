@@ -1,5 +1,6 @@
-//! Extends the warm-up (the phase before the faults) until each workload has had an update acknowledged, so that the
-//! faults have data to lose. A *test command* is a user's program that runs as one operation, and fails on a violation.
+//! Extends the *warm-up*, the phase before the faults, until each workload has written data that faults could lose.
+//! Some workloads have no plain updates. They must instead succeed once with each kind of operation that might change
+//! data. One such kind is a *test command*: a user's program that runs as a single operation.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -40,8 +41,8 @@ impl WarmUp {
             if plan.faults_await_first_writes() { &plan.suite.workloads[..] } else { &[] };
         for (index, config) in configs.iter().enumerate() {
             // Sample the workload's generator to learn which kinds of operations it produces.
-            let kinds =
-                OperationSampler::new(plan, index, None).sample_kinds_until(&OperationKind::Update);
+            let sampler = OperationSampler::new(plan, index, /* generator */ None);
+            let kinds = sampler.sample_kinds_until(&OperationKind::Update);
             pending.push(PendingWorkload {
                 missing: required_before_faults(&kinds),
                 workload: config.workload.build(),
@@ -85,7 +86,9 @@ impl PendingWorkload {
         }
         let Some(kind) = self.in_flight.remove(&event.process) else { return };
         self.has_completions = true;
+        // A compare-and-set that did not match is `Ok`, but does not confirm an update.
         let has_succeeded = event.kind == Kind::Ok && kind.is_confirmed_by(&event.f, &event.value);
+        // A failed test command has already found a bug, so there is no point in waiting for it to succeed.
         let is_violation = event.kind == Kind::Fail && is_test_command(&kind);
         if has_succeeded || is_violation {
             self.missing.retain(|missing| *missing != kind);
@@ -93,7 +96,7 @@ impl PendingWorkload {
     }
 }
 
-/// Lists a workload as "not checked" if the plan does not extend the warm-up, and a fault preceded its first update.
+/// Some plans have a fixed warm-up. If a fault came before any update, this reports that data loss went untested.
 pub(crate) fn record_early_faults(
     run: RunContext<'_>,
     workload: &dyn Workload,

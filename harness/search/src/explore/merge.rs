@@ -1,8 +1,8 @@
 //! Merges the *shards* (parallel jobs) of a `schism explore` bug search into one exploration that can be resumed.
 //!
-//! Each input is a *state*, the content of an `explore.json`. Inputs may cover the same runs: they can be shards, an
-//! earlier merge of those, and new shards that resumed that merge and keep a copy of it as their *base*. So each state
-//! lists the IDs of its *calls* (invocations of `schism explore`), and no call is counted twice. All bugs are kept.
+//! Each input is a *state*: the content of an `explore.json`. Inputs can overlap, as a shard and an earlier merge of it
+//! do. A shard that resumed a merge also holds a copy of that merge, called its *base*. To count no run twice, each
+//! state lists the IDs of its *calls*: the invocations of `schism explore` that produced it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,21 +46,21 @@ impl ExplorationShards {
             .filter(|entry| entry.file_name().to_string_lossy().starts_with(SUBDIRECTORY_PREFIX));
         let directories = entries.map(|entry| entry.path()).sorted().chain([directory.to_owned()]);
         let directories = directories.filter(|path| path.join(ExplorationState::FILE).exists());
-        directories.filter_map(|home| self.add_state(home).err()).collect()
+        directories.filter_map(|dir| self.add_state(dir).err()).collect()
     }
 
-    fn add_state(&mut self, home: PathBuf) -> Result<()> {
-        let mut state = ExplorationState::read(&home)?;
+    fn add_state(&mut self, dir: PathBuf) -> Result<()> {
+        let mut state = ExplorationState::read(&dir)?;
         // Skip a state that has no call IDs. Its results are still reported from the `batch.json` saved with it.
         if state.calls.is_empty() {
             return Ok(());
         }
         let is_intact = state.base.iter().map(Box::as_ref).chain([&state]).all(is_well_formed);
-        ensure!(is_intact, "{} is corrupted", home.join(ExplorationState::FILE).display());
+        ensure!(is_intact, "{} is corrupted", dir.join(ExplorationState::FILE).display());
         let group = self.0.entry(state.space_id()).or_default();
-        group.directories.insert(home.clone());
+        group.directories.insert(dir.clone());
         if let Some(base) = state.base.take() {
-            // The corpus (the runs that reached new coverage) includes that of the base, which must count only once.
+            // The corpus is the set of runs that reached new coverage. Remove the base's part, so that it counts once.
             state.corpus.subtract(&base.corpus);
             group
                 .states
@@ -71,7 +71,7 @@ impl ExplorationShards {
         let existing = group.states.get(&state.calls).filter(|input| input.directory.is_some());
         if existing.is_none_or(|input| input.state.results.duration_ms < state.results.duration_ms)
         {
-            group.states.insert(state.calls.clone(), Input { state, directory: Some(home) });
+            group.states.insert(state.calls.clone(), Input { state, directory: Some(dir) });
         }
         Ok(())
     }
@@ -79,12 +79,10 @@ impl ExplorationShards {
     /// Writes each merged exploration below `directory`. `command` is the program name for commands shown to the user.
     pub fn merge_into(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
         let merge_group = |(number, group): (usize, ShardGroup)| {
-            let name = if number == 1 {
-                SUBDIRECTORY_PREFIX.to_owned()
-            } else {
-                format!("{SUBDIRECTORY_PREFIX}-{number}")
-            };
+            let suffix = if number == 1 { String::new() } else { format!("-{number}") };
+            let name = format!("{SUBDIRECTORY_PREFIX}{suffix}");
             ensure_unused(directory, &name)?;
+            // This explorer runs nothing. It only rewrites the commands that reproduce bugs for the new directory.
             let explorer = Explorer {
                 directory: directory.join(name),
                 executor: Executor::default(),
@@ -93,13 +91,13 @@ impl ExplorationShards {
                 command: command.to_owned(),
                 show_progress: |_| {},
             };
-            let home = &explorer.directory;
-            fs::create_dir(home).with_context(|| format!("failed to create {}", home.display()))?;
-            let mut state = group.merge_into(home)?;
+            let dir = &explorer.directory;
+            fs::create_dir(dir).with_context(|| format!("failed to create {}", dir.display()))?;
+            let mut state = group.merge_into(dir)?;
             explorer.update_commands(&mut state);
-            state.save(home)?;
-            let cases = state.results.cases(home);
-            Ok(MergedExploration { home: home.clone(), cases, calls: state.calls })
+            state.save(dir)?;
+            let cases = state.results.cases(dir);
+            Ok(MergedExploration { home: dir.clone(), cases, calls: state.calls })
         };
         (1..).zip(self.0.into_values()).map(merge_group).collect()
     }
@@ -120,43 +118,43 @@ fn is_well_formed(state: &ExplorationState) -> bool {
 }
 
 impl ShardGroup {
-    /// Returns the merged state, and copies the saved runs of its bugs and undecided results to `home`.
-    fn merge_into(self, home: &Path) -> Result<ExplorationState> {
+    /// Returns the merged state, and copies the saved runs of its bugs and undecided results to `dir`.
+    fn merge_into(self, dir: &Path) -> Result<ExplorationState> {
         let single_shard_calls: BTreeSet<String> =
             self.states.keys().filter(|calls| calls.len() == 1).flatten().cloned().collect();
         let mut parts = self.states.into_values().collect_vec();
-        // A call is counted from the first state that has it, so states with more calls go first. But an earlier merge
-        // goes last if all its shards are inputs too, because those shards may have done more runs since that merge.
+        // Each call is counted from the first state that has it, so states with more calls go first.
+        // The exception is an earlier merge whose shards are all inputs too. It goes last, as they may be newer.
         parts.sort_by_key(|Input { state: ExplorationState { calls, .. }, .. }| {
             (calls.len() > 1 && calls.is_subset(&single_shard_calls), Reverse(calls.len()))
         });
         let seed = parts.iter().map(|part| part.state.results.seed).min().unwrap_or_default();
         let mut merged = ExplorationState::new(parts[0].state.space.clone(), seed, None);
-        let mut reports = Vec::new();
+        let mut bug_lists = Vec::new();
         for Input { state, directory: source } in parts {
             let is_new = state.calls.is_disjoint(&merged.calls);
             if state.results.seed == seed {
-                merged.numbers.add(&state.numbers);
+                merged.numbers.add(&state.numbers); // The run numbers that this seed has used up.
             }
             if is_new {
                 merged.results.add_runs(&state.results);
                 merged.corpus.merge(state.corpus);
             }
             merged.calls.extend(state.calls);
-            let report = |bug: Bug| {
-                let run =
-                    source.as_ref().map(|dir| dir.join(&bug.directory)).filter(|run| run.is_dir());
+            let with_saved_run = |bug: Bug| {
+                let path = source.as_ref().map(|from| from.join(&bug.directory));
+                let run = path.filter(|path| path.is_dir());
                 (Bug { runs: if is_new { bug.runs } else { 0 }, ..bug }, run)
             };
-            reports.push(state.results.bugs.into_iter().map(report).collect());
+            bug_lists.push(state.results.bugs.into_iter().map(with_saved_run).collect());
         }
-        for (bug, run) in Bug::unite(reports) {
-            run.iter().try_for_each(|run| copy_run(run, &home.join(&bug.directory)))?;
+        for (bug, run) in Bug::unite(bug_lists) {
+            run.iter().try_for_each(|run| copy_run(run, &dir.join(&bug.directory)))?;
             merged.results.bugs.push(bug);
         }
         for name in merged.results.undecided.iter().map(|run| &run.directory) {
-            let run = self.directories.iter().map(|dir| dir.join(name)).find(|run| run.is_dir());
-            run.iter().try_for_each(|run| copy_run(run, &home.join(name)))?;
+            let run = self.directories.iter().map(|from| from.join(name)).find(|run| run.is_dir());
+            run.iter().try_for_each(|run| copy_run(run, &dir.join(name)))?;
         }
         Ok(merged)
     }

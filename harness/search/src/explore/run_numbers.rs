@@ -1,6 +1,6 @@
-//! Tracks which run numbers `schism explore` has used. A run's number seeds its random plan, so none may be used twice.
-//! Numbers are dealt round-robin to *shards* (parallel processes), which differ in speed: two shards may use 1, 3, 5
-//! and 2. When their merged state is resumed, such holes (here 4) are filled first.
+//! Tracks which run numbers `schism explore` has used. The number seeds the run, so none may be used twice.
+//! Parallel processes (*shards*) take the numbers round-robin. They differ in speed, which leaves holes: one shard may
+//! use 1, 3 and 5 while the other uses only 2. When their merged search is resumed, the hole at 4 is filled first.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +29,7 @@ impl RunNumbers {
         while !shard.has_run(number.wrapping_sub(1)) || !self.ahead.insert(number) {
             number = number.wrapping_add(1);
         }
-        self.absorb_contiguous();
+        self.advance_drawn();
         number
     }
 
@@ -37,10 +37,11 @@ impl RunNumbers {
         self.drawn = self.drawn.max(other.drawn);
         self.ahead.extend(&other.ahead);
         self.ahead = self.ahead.split_off(&self.drawn.saturating_add(1));
-        self.absorb_contiguous();
+        self.advance_drawn();
     }
 
-    fn absorb_contiguous(&mut self) {
+    /// Moves numbers from `ahead` into `drawn` until it reaches a hole.
+    fn advance_drawn(&mut self) {
         while self.ahead.remove(&self.drawn.wrapping_add(1)) {
             self.drawn = self.drawn.wrapping_add(1);
         }

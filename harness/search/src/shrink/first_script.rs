@@ -1,5 +1,5 @@
-//! The first step of shrinking: finds a script (a fixed list of timed operations and faults) that reproduces the
-//! anomaly. To make a race likelier, several copies of a script may run at once, each on its own keys.
+//! The first step of shrinking a failed run: finds a *script* that reproduces its anomaly. A script is a fixed list of
+//! timed operations and faults. To make a race likelier, several *copies* of it may run at once, each on its own keys.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -15,21 +15,21 @@ use super::{SCRIPT_COPIES, Shrinker};
 const COUNTEREXAMPLES_MAX: usize = 6;
 /// The longest idle period that is kept in a script that runs without copies.
 const IDLE_MAX: Duration = Duration::from_millis(300);
-/// The number of copies if a client *abandons* an update (disconnects during it). Few such moments trigger a bug.
+/// A client may *abandon* an update by disconnecting during it. That rarely triggers a bug, so it needs more copies.
 const ABANDONING_COPIES: u32 = 100;
 
 impl Shrinker<'_> {
-    /// Tries the operations of counterexamples, then all operations on the anomaly's key, then the whole history.
-    /// Returns the first script that reproduces the anomaly.
+    /// Returns the first script that reproduces the anomaly. It tries each counterexample (the few operations that show
+    /// an anomaly), then all operations on the anomaly's key, then the whole history.
     pub(super) fn first_reproducing_script(
         &mut self,
         history: &History,
         anomalies: &[Anomaly],
     ) -> Option<RunScript> {
-        // Two workloads cannot be scripted. The keys of an Antithesis test template name programs, which cannot be
-        // copied and may depend on each other. An HTTP workload detects an outage only if it sends requests throughout.
-        let mut specs =
-            self.plan.suite.workloads.iter().map(|load| load.workload.without_command());
+        // Two kinds of workload cannot be scripted. A test template runs user programs, which cannot be copied and may
+        // depend on each other. An HTTP workload detects an outage only if it keeps sending requests.
+        let entries = self.plan.suite.workloads.iter();
+        let mut specs = entries.map(|entry| entry.workload.without_command());
         if specs.any(|spec| matches!(spec, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }
@@ -37,10 +37,11 @@ impl Shrinker<'_> {
         let first_anomalies = anomalies.iter().take(COUNTEREXAMPLES_MAX);
         let scripts = first_anomalies.flat_map(|anomaly| short_scripts(&script, anomaly, history));
         let counterexamples = scripts.take(COUNTEREXAMPLES_MAX).collect_vec();
-        let starts_processes =
+        let clients_are_processes =
             matches!(self.plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
-        if starts_processes {
-            // Each copy would start its own client processes, so first try single scripts, which must fail every time.
+        if clients_are_processes {
+            // Copies are expensive here, so first try three scripts without copies. These must fail in every run. We
+            // prefer scripts whose operations are far in time from any fault, because they depend least on timing.
             (self.copies, self.requires_all_runs) = (1, true);
             let least_racy = counterexamples
                 .iter()
@@ -53,7 +54,7 @@ impl Shrinker<'_> {
         }
         for script in counterexamples {
             let abandons_updates =
-                !starts_processes && script.operations.iter().any(|op| op.is_abandoned);
+                !clients_are_processes && script.operations.iter().any(|op| op.is_abandoned);
             let more_copies = abandons_updates.then_some(ABANDONING_COPIES);
             for copies in [SCRIPT_COPIES].into_iter().chain(more_copies) {
                 self.copies = copies;
@@ -62,7 +63,7 @@ impl Shrinker<'_> {
                 }
             }
         }
-        // A `halved_plan` exists only if the run was long. Minimizing its thousands of operations would take hours.
+        // `halved_plan` is set only for a long run. Minimizing its thousands of operations would take hours.
         if self.halved_plan.is_some() {
             return None;
         }
@@ -80,7 +81,7 @@ impl Shrinker<'_> {
 fn short_scripts(script: &RunScript, anomaly: &Anomaly, history: &History) -> Vec<RunScript> {
     let context = KeyContext::of(anomaly, history);
     let unknown_updates = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
-    // An anomaly's `witness` is its counterexample: the fewest operations that show it.
+    // The field `witness` holds the anomaly's counterexample.
     let extended = [&anomaly.witness[..], unknown_updates].concat();
     let mut scripts = vec![script.restricted_to(&anomaly.witness), script.restricted_to(&extended)];
     if unknown_updates.iter().any(Operation::is_abandoned) {

@@ -1,5 +1,5 @@
-//! `schism report`: checks a finished run again and rewrites its reports. It also accepts a bundle (an archived run)
-//! and a crash state (the files left by a simulated crash). A *finding* is the result of one checker.
+//! `schism report`: checks a finished run again and rewrites its reports. A *finding* is the result of one checker.
+//! The input is a run directory, a bundle (an archived run), or a crash state (the files left by a simulated crash).
 
 use std::path::PathBuf;
 
@@ -36,9 +36,9 @@ pub(crate) struct ReportArguments {
 }
 
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
-    let work = arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
+    let recheck = arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
         if arguments.snapshot.is_given() {
-            // Hold back the output: it is printed only if the findings differ from the `--snapshot` file.
+            // A snapshot file holds the expected findings. Print the output only if the new findings differ from them.
             buffer_stdout();
         }
         let runs_dir = default_runs_dir();
@@ -52,7 +52,7 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
         };
         verdict.map(exit_code)
     });
-    arguments.result.with_reporter("report", work)
+    arguments.result.with_reporter("report", recheck)
 }
 
 fn report_history(
@@ -62,7 +62,7 @@ fn report_history(
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
     let directory = recorded.directory()?;
-    // A secret is *forgotten* if the run knew its value but this process does not, so it could not be masked.
+    // We can mask a secret only if we know its value. Refuse if the history holds one whose value we lack.
     if let Some(name) = scanner.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
         bail_usage!(
             "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
@@ -82,7 +82,7 @@ fn report_history(
         || format!("this run never completed; `schism check {source}` checks what it recorded");
     let mut info = results::load_info(&directory).with_context(hint).map_err(Failure::usage)?;
     if recorded.is_from_bundle() {
-        info.repeat = recorded.replay_command();
+        info.repeat = recorded.replay_command(); // The command that reports show for repeating the run.
     }
     let history = checking::read_history(&directory.history()).map_err(Failure::harness)?;
     let budget = TimeBudget::start(arguments.checkers.time_budget);
@@ -92,7 +92,7 @@ fn report_history(
     let summary =
         write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
     print_verdict(&summary, &findings, &directory, arguments.checkers.verbose)?;
-    // `schism up` can run a command of the user's. Without a workload, that command's status decides the verdict.
+    // A run of `schism up` may have had a user's test command instead of a workload. Its status is then the verdict.
     Ok(match reporter.add_run(directory.path(), &source) {
         Some(Status::Passed) => Verdict::Valid,
         Some(Status::Invalid) => Verdict::Invalid,
@@ -108,8 +108,10 @@ fn report_findings(
 ) -> Result<Verdict, Failure> {
     let (suite, _) = recorded.suite_and_seed()?;
     let path = recorded.directory()?.junit();
-    let junit = results::junit_of_findings(&suite, 0, findings).map_err(Failure::harness)?;
+    let junit = results::junit_of_findings(&suite, /* duration_ms */ 0, findings);
+    let junit = junit.map_err(Failure::harness)?;
     results::write_report(&path, junit.as_bytes()).map_err(Failure::harness)?;
-    print_with_report_path(&(results::findings_text(findings, &[], style()) + "\n"), &path)?;
+    let text = results::findings_text(findings, /* faults */ &[], style()) + "\n";
+    print_with_report_path(&text, &path)?;
     recorded.add_test_case(findings, reporter)
 }

@@ -23,23 +23,24 @@ pub(super) fn command_or_shell(argv: &[OsString]) -> Command {
     command
 }
 
-/// Runs `command` until it exits or `connection`, the socket to the process that runs the cluster, closes. `attachment`
-/// is that process's reply on how to reach the cluster: its network, its nodes, and environment variables to set.
+/// Runs `command` in the cluster's network. Another process runs the cluster: `client` identifies it, and `cluster` is
+/// its description of the nodes. If `control_socket` to that process closes, the command is ended.
 pub(super) fn run_attached(
     command: &mut Command,
     client: &ControlClient,
-    attachment: &ConnectionInfo,
-    connection: &UnixStream,
+    cluster: &ConnectionInfo,
+    control_socket: &UnixStream,
 ) -> Result<attach::Exit, Failure> {
     command.env(CLUSTER_ENV_VAR, &client.name).env(SOCKET_DIR_ENV_VAR, &client.sockets.path);
     command.envs(path_with_this_program().map(|path| ("PATH", path)));
-    command.envs(&attachment.connection).envs(&attachment.exported);
-    set_node_variables(command, attachment);
-    attach::run(command, attachment.network.as_ref(), connection.as_fd()).map_err(Failure::harness)
+    let (connection_strings, setup_variables) = (&cluster.connection, &cluster.exported);
+    command.envs(connection_strings).envs(setup_variables);
+    set_node_variables(command, cluster);
+    attach::run(command, cluster.network.as_ref(), control_socket.as_fd()).map_err(Failure::harness)
 }
 
-fn set_node_variables(command: &mut Command, attachment: &ConnectionInfo) {
-    let ConnectionInfo { nodes, serving, run_directory, .. } = attachment;
+fn set_node_variables(command: &mut Command, cluster: &ConnectionInfo) {
+    let ConnectionInfo { nodes, serving: client_facing, run_directory, .. } = cluster;
     for (name, address) in nodes {
         let name = name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         // A node may have any name, such as `log`, but must not overwrite a reserved variable such as `SCHISM_LOG`.
@@ -49,9 +50,9 @@ fn set_node_variables(command: &mut Command, attachment: &ConnectionInfo) {
         command.env(format!("SCHISM_{name}_HOST"), address.ip().to_string());
         command.env(format!("SCHISM_{name}_PORT"), address.port().to_string());
     }
-    let serving_nodes = nodes.iter().filter(|(name, _)| serving.contains(name));
-    command.env("SCHISM_NODE_NAMES", serving_nodes.clone().map(|(name, _)| name).join(","));
-    command.env("SCHISM_NODES", serving_nodes.map(|(_, address)| address).join(","));
+    let client_nodes = nodes.iter().filter(|(name, _)| client_facing.contains(name));
+    command.env("SCHISM_NODE_NAMES", client_nodes.clone().map(|(name, _)| name).join(","));
+    command.env("SCHISM_NODES", client_nodes.map(|(_, address)| address).join(","));
     command.env("SCHISM_RUN_DIRECTORY", run_directory);
 }
 

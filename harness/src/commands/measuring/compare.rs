@@ -1,6 +1,6 @@
 //! `schism compare`: reports significant differences in violations and performance between two *sides*, before and
-//! after. Each side is a directory of finished runs, or a suite or benchmark that is run now. A *gap* is a reason why
-//! the verdict is unknown, such as different workloads. A *waiver* is the user's permission to ignore a gap.
+//! after. Each side is a directory of finished runs, or a suite or benchmark that is run now. A *gap* is a reason to
+//! distrust the comparison. It makes the verdict unknown, unless the user accepts it with a *waiver*.
 
 use std::path::{Path, PathBuf};
 
@@ -81,13 +81,13 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     }
     let load = |name: &str| (!Path::new(name).is_dir()).then(|| load_side(name)).transpose();
     match [load(&arguments.before)?, load(&arguments.after)?] {
-        // Both sides are directories of finished runs.
+        // Both sides are directories of finished runs, so this command makes no runs of its own.
         [None, None] => {
             let (no_runs, waivers) = ((Scope::default(), None), &arguments.waive.waivers);
             report_comparison([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
         }
         [Some((before, old)), Some((after, new))] if before.subcommand() == after.subcommand() => {
-            let gaps = conditions::gaps(&[old], &[new], true);
+            let gaps = conditions::gaps(&[old], &[new], /* are_paired */ true);
             ensure_gaps_waived(gaps, &waivers(&after, arguments))?;
             let runs = reporter.create_output_dir(&arguments.runs)?;
             run_alternately([before, after], runs, arguments, reporter)
@@ -119,15 +119,13 @@ fn report_comparison(
     // `ruling` (the verdict with its reasons) already lists the waived gaps, which must not be printed twice.
     scope.waived.clear();
     let scope_text = scope.text(style());
-    let case = reporter.new_case(
-        &arguments.after,
-        &format!("against {}", arguments.before),
-        ruling.verdict(),
-    );
+    // Result files, such as the JUnit report, show the comparison as one test case, whose type is `Run`.
+    let case_name = format!("against {}", arguments.before);
+    let case = reporter.new_case(&arguments.after, &case_name, ruling.verdict());
     let mut case = Run { message: headline(&comparison, &ruling), ..case };
     case.apply_ruling(&ruling, WaiverSyntax::Option);
     case.scope.checked = scope.checked;
-    case.scope.known = scope.known;
+    case.scope.known = scope.known; // The failures that the suite lists as known.
     let compared = comparison.metrics.iter().filter(|metric| metric.ratio.is_some());
     case.scope.checked.push("how often properties were violated".to_owned());
     let metrics =
@@ -147,7 +145,7 @@ fn load_side(name: &str) -> Result<(RunSubject, RunConditions), Failure> {
         return Ok((RunSubject::new(name, SubjectFile::Suite(suite)), conditions));
     };
     let benchmark = Benchmark::parse(name, &text, &Options::default()).map_err(Failure::usage)?;
-    let conditions = RunConditions::planned(&benchmark.description(), None);
+    let conditions = RunConditions::planned(&benchmark.description(), /* machine */ None);
     let file = serde_yaml::from_str(&text).map_err(Failure::usage)?;
     Ok((RunSubject::new(name, SubjectFile::Benchmark(benchmark.suite, file)), conditions))
 }

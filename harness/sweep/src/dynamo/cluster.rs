@@ -1,6 +1,6 @@
-//! Builds the cluster that `schism sweep dynamo` measures. It starts from the suite of the *subject* (a built-in target
-//! or the user's file), and applies the options in `DynamoTable`: N (replicas per key), nodes, data centres and delay.
-//! A link's `tail` is the mean of a random delay that is added to its fixed `delay`.
+//! Builds the cluster on which `schism sweep dynamo` compares quorum sizes. N is the number of replicas per key.
+//! The *subject* is the database to measure: a built-in target, or a user's suite file. We start from its suite, and
+//! apply the command's options, which `DynamoTable` holds.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ const DEFAULT_REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;
 const DEFAULT_DELAY: Duration = Duration::from_millis(5);
 const DEFAULT_WAN_DELAY: Duration = Duration::from_millis(30);
-/// Measurements ignore a short margin at the end of each fault. This limit keeps a round trip within that margin.
+/// Measurements skip a short margin at the end of each fault. These limits keep a round trip within that margin.
 const MEAN_DELAY_MAX: Duration = Duration::from_millis(50);
 const WAN_DELAY_MAX: Duration = Duration::from_millis(100);
 const DATACENTRE_NAMES: [&str; 4] = ["east", "west", "north", "south"];
@@ -39,7 +39,7 @@ impl DynamoTable {
         subject: &SweepSubject,
         mut values: VariableValues,
     ) -> Result<SweepCluster> {
-        let total: u8 = self.datacentres.iter().sum();
+        let total: u8 = self.datacentres.iter().sum(); // The option lists each data centre's replicas.
         let requested = self.n.or((total > 0).then_some(total));
         // The suite may have a variable `n`, which then sets N.
         let n_variable = subject.variables()?.remove("n");
@@ -47,21 +47,22 @@ impl DynamoTable {
             requested.filter(|_| n_variable.is_some()).map(|n| ("n".to_owned(), n.to_string())),
         );
         let mut suite = subject.parse(&values)?;
-        let has_keyspaces = suite.cluster.supports(Capability::Placement);
+        let sets_n_per_keyspace = suite.cluster.supports(Capability::Placement);
         let suite_n = n_variable.and_then(|text| text.parse().ok());
-        let wanted_n =
+        let n_or_default =
             requested.or(suite_n).or((!subject.is_user_suite).then_some(DEFAULT_REPLICAS));
-        self.place_nodes(&mut suite, subject, wanted_n.unwrap_or(DEFAULT_REPLICAS))?;
+        self.place_nodes(&mut suite, subject, n_or_default.unwrap_or(DEFAULT_REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
         let nodes = suite.client_nodes().len();
-        // With keyspaces, each data centre holds up to N replicas. Other targets spread N over all data centres.
-        let (configured_n, by_datacentre) = if has_keyspaces {
+        // Some targets, such as the bundled store, set `n` per keyspace. Each data centre then holds up to `n`
+        // replicas. Other targets spread `n` replicas over all data centres.
+        let (configured_n, by_datacentre) = if sets_n_per_keyspace {
             let first_n = suite.cluster.keyspaces.values().next().map(|keyspace| keyspace.n);
-            let n = wanted_n.map(usize::from).or(first_n).unwrap_or(DEFAULT_REPLICAS.into());
+            let n = n_or_default.map(usize::from).or(first_n).unwrap_or(DEFAULT_REPLICAS.into());
             (n, datacentres.values().map(|nodes| nodes.len().min(n)).collect_vec())
         } else {
-            let n = set_replicas(&mut suite, wanted_n.map(usize::from))?;
+            let n = set_replicas(&mut suite, n_or_default.map(usize::from))?;
             (n, spread_replicas(&datacentres, n).into_values().collect_vec())
         };
         let replicas = if by_datacentre.len() > 1 { by_datacentre } else { vec![configured_n] };
@@ -91,7 +92,7 @@ impl DynamoTable {
         } else if let Some(nodes) = self.nodes {
             suite.cluster.nodes = nodes.into();
         } else if !subject.is_user_suite {
-            // External servers start slowly, so they get only N nodes, rounded up to an odd number. Others get 5 or 7.
+            // Nodes that are cheap to start get a cluster of 5 or 7. Others get only N, rounded up to an odd number.
             let is_lightweight = suite.cluster.target().info.is_lightweight;
             let lightweight_nodes = if n < 5 { 5 } else { 7 };
             suite.cluster.nodes =
@@ -102,6 +103,7 @@ impl DynamoTable {
 
     fn impair_links(&self, suite: &mut Suite) -> Result<()> {
         let cluster = &mut suite.cluster;
+        // A link has a fixed `delay`, plus a random one whose mean is `tail`.
         let default_lan =
             Impairment { delay: DEFAULT_DELAY, tail: DEFAULT_DELAY, ..Impairment::default() };
         let lan = cluster.lan.get_or_insert(default_lan);
@@ -144,7 +146,7 @@ fn set_replicas(suite: &mut Suite, requested: Option<usize>) -> Result<usize> {
         let target = Description { replicas: requested, ..spec };
         suite.cluster.target = Some(TargetSpec::Described(Box::new(target)));
     }
-    let replicas = suite.cluster.target().replica_count(suite, "");
+    let replicas = suite.cluster.target().replica_count(suite, /* keyspace */ "");
     match requested {
         Some(requested) if requested > suite.cluster.nodes => Ok(requested),
         Some(requested) if requested != replicas => bail!(

@@ -1,7 +1,7 @@
-//! The source of randomness for generating a run of `schism explore`. It records each decision under a name.
+//! Makes and records the random choices from which `schism explore` generates a test run.
 //!
-//! The code that generates a run asks for each choice by name, and offers only options that fit the earlier choices. So
-//! a *parent* run can be mutated without understanding its choices: the new run inherits most, and redraws the rest.
+//! Each choice has a name, such as `fault`, and labelled options. To mutate an earlier run (the *parent*), we repeat
+//! most of its choices and draw the rest again. Only options that fit the earlier choices are ever offered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -18,6 +18,7 @@ const MUTATION_RATIO: f64 = 0.25;
 /// Makes the choices of one run.
 pub struct Choices {
     rng: ChaCha8Rng,
+    /// The options to take again, if they are offered.
     inherited: Recipe,
     /// The choices made so far.
     pub taken: Recipe,
@@ -53,10 +54,10 @@ impl Choices {
     ) -> T {
         let (labels, mut values): (Vec<_>, Vec<_>) =
             options.into_iter().map(|(label, value)| (label.to_string(), value)).unzip();
-        values.swap_remove(self.take_label(name, &labels))
+        values.swap_remove(self.choose_index(name, &labels))
     }
 
-    fn take_label(&mut self, name: &str, labels: &[String]) -> usize {
+    fn choose_index(&mut self, name: &str, labels: &[String]) -> usize {
         assert!(!labels.is_empty(), "the choice `{name}` has no options");
         self.offered.extend(labels.iter().map(|label| (name.to_owned(), label.clone())));
         let inherited =
@@ -72,12 +73,12 @@ impl Choices {
         self.choose(name, options.into_iter().map(|option| (option.to_string(), option)))
     }
 
-    /// Returns the inherited answer if there is one, and otherwise true with a probability of 1/`runs`.
-    pub fn one_in(&mut self, name: &str, runs: usize) -> bool {
-        self.choose(name, std::iter::repeat_n(("no", false), runs - 1).chain([("yes", true)]))
+    /// Returns the inherited answer if there is one, and otherwise true with a probability of 1/`n`.
+    pub fn one_in(&mut self, name: &str, n: usize) -> bool {
+        self.choose(name, std::iter::repeat_n(("no", false), n - 1).chain([("yes", true)]))
     }
 
-    /// Draws the seed of the plan, which is never inherited.
+    /// Draws the random seed of the generated run. It is never inherited.
     pub(super) fn seed(&mut self) -> u64 {
         self.rng.random::<u32>().into()
     }

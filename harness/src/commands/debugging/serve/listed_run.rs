@@ -20,12 +20,12 @@ const FINDINGS: &str = "findings.json";
 const SUMMARY: &str = "summary.json";
 const TIMELINE: &str = "timeline.html";
 
-/// The known files that exist in a run directory. The server compares two of these values to see whether a run changed.
+/// The result files in a run directory, with their size and mtime. The server rereads a run when this value changes.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct RunFiles(BTreeMap<&'static str, Option<(u64, SystemTime)>>);
 
 impl RunFiles {
-    /// Adds `entry` if it is a known file. Size and mtime are kept only for the files whose contents the row shows.
+    /// Adds `entry` if it is a result file. Size and mtime are kept only for the files that we parse for the row.
     pub(super) fn add(&mut self, entry: &DirEntry) {
         let name = entry.file_name();
         if let Some(parsed) = [PLAN, FINDINGS, SUMMARY].into_iter().find(|file| name == *file) {
@@ -49,7 +49,7 @@ pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<Lis
         Some(Ok(summary)) => {
             with_findings(directory, ListedRun::from_summary(name, &summary), files)
         }
-        // Other commands and programs write files called `summary.json`, too.
+        // Without any of these files this is no run, even if another program has left a `summary.json` here.
         _ if ![PLAN, HISTORY, FINDINGS].iter().any(|file| files.has(file)) => return None,
         Some(Err(problem)) => {
             let mut run = read_unfinished(directory, name, files);
@@ -74,7 +74,7 @@ fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> List
     let missing = [HISTORY, FINDINGS].into_iter().filter(|file| !files.has(file));
     run.notes.extend(missing.map(|file| format!("{file} is missing")));
     if files.has(HISTORY) && !files.has(TIMELINE) {
-        run.notes.push("older format".to_owned());
+        run.notes.push("older format".to_owned()); // Earlier releases wrote no timeline.
     }
     run
 }
@@ -93,11 +93,12 @@ fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
 fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
     let plan = if files.has(PLAN) { read_plan_untyped(&directory.join(PLAN)) } else { None };
     let plan = plan.unwrap_or_default();
-    let plan_metadata = files.0.get(PLAN).copied().flatten();
+    let size_and_mtime = files.0.get(PLAN).copied().flatten();
     let mut run = ListedRun::unfinished(name);
-    plan["suite"]["suite"].as_str().unwrap_or_default().clone_into(&mut run.suite);
+    let suite_name = plan["suite"]["suite"].as_str();
+    run.suite = suite_name.unwrap_or_default().to_owned();
     run.seed = plan["seed"].as_u64();
-    run.started = plan_metadata.and_then(|(_, time)| time.try_into().ok());
+    run.started = size_and_mtime.and_then(|(_, time)| time.try_into().ok());
     run.notes.push("still running, or it failed or was killed".to_owned());
     run
 }

@@ -1,6 +1,6 @@
-//! Chooses the checkers for `schism check`: those in the run's plan, those of `--property`, or else those that the
-//! history's operations suggest. A *finding* is the result of one checker. For a run directory, `--property` only
-//! filters the plan's findings, so that the result cannot contradict the original run.
+//! Chooses and runs the checkers for `schism check`. A *finding* is the result of one checker.
+//! A run is checked as its plan says, and `--property` only filters the findings, so they cannot contradict the run.
+//! For a bare history file, `--property` names the checkers. By default they are inferred from its operations.
 
 use std::collections::BTreeSet;
 
@@ -31,9 +31,8 @@ pub(super) fn check(
     arguments: &CheckArguments,
     settings: &CheckSettings,
 ) -> Result<SelectedFindings, Failure> {
-    if arguments.named_properties.iter().any(|named| named.is_item_only)
-        && checker::Transactions::has_predicate_reads(history)
-    {
+    let wants_repeatable_read = arguments.named_properties.iter().any(|named| named.is_item_only);
+    if wants_repeatable_read && checker::Transactions::has_predicate_reads(history) {
         bail_usage!(
             "repeatable-read is not checked for predicate reads; use read-committed, snapshot-isolation or serializable"
         );
@@ -48,8 +47,8 @@ pub(super) fn check(
     };
     let plan = run.load_plan_for_check()?;
     let mut findings = run.recheck(&plan, history, arguments.run_checkers, &settings.budget)?;
-    // Measurements such as staleness have no verdict, so they may be added even if the plan lacks them. One that the
-    // plan has is repeated if the user gave quorum sizes, from which the expected staleness is computed.
+    // A measurement, such as staleness, has no verdict, so the user may add one that the plan lacks. Quorum sizes from
+    // the command line change the expected staleness, so with them we measure again in any case.
     properties.dedup();
     for &measurement in properties.iter().filter(|property| property.is_measurement()) {
         let is_measured = |finding: &Finding| checks_property(finding, measurement);
@@ -84,6 +83,7 @@ fn check_named(
     let named = properties.iter().map(|property| property.applied_to(history).checker(settings));
     let checkers: Vec<_> = implied.chain(named).collect();
     let mut findings = checker::check_all(history, &checkers);
+    // Also report keyspaces without successful operations, corrupt values, and results that no checker has read.
     findings.extend(checker::selection::inactivity(history, &properties, settings.failed_cas));
     findings.extend(checker::CorruptValues::violation(history));
     findings.extend(checker::selection::unchecked_results(history, &properties));
