@@ -106,7 +106,7 @@ pub struct NodeBindings {
     pub all: Vec<String>,
     /// The list from which state selectors pick. If any selector refers to the leader, the leader is first.
     pub order: Vec<String>,
-    /// How many nodes at the end of `order` belong to other shards. They have their own leader, so are not `followers`.
+    /// How many nodes at the end of `ranked_nodes` belong to other shards. They have their own leader, so are not `followers`.
     pub other_role_node_count: usize,
     /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
@@ -115,7 +115,7 @@ pub struct NodeBindings {
 }
 
 impl NodeBindings {
-    /// Returns bindings that assume that the first node leads. With `leader:ROLE`, `order` has only that role's nodes.
+    /// Returns bindings that assume that the first node leads. With `leader:ROLE`, `ranked_nodes` has only that role's nodes.
     pub fn new(all: Vec<String>, selectors: &[String], suite: &Suite) -> NodeBindings {
         // An unknown role is reported when its selector is resolved.
         let role = leader_role(selectors).and_then(|name| suite.nodes_of_role(name, &[]).ok());
