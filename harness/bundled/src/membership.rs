@@ -63,7 +63,7 @@ pub(crate) async fn request(
     let request: Vec<&str> = ["KV.CHANGE"].into_iter().chain(arguments.split(' ')).collect();
     let opened = Connection::open_to(&address, timeout).await;
     let mut connection = opened.map_err(|error| ChangeError::Refused(error.to_string()))?;
-    connection.request(&request).await.map(drop).map_err(|error| classify(&error))
+    connection.request(&request).await.map(drop).map_err(|error| to_change_error(&error))
 }
 
 fn view_of(map: &ClusterMap) -> MembershipView {
@@ -110,7 +110,7 @@ fn add_health(view: &mut MembershipView, rows: &Reply) -> Option<()> {
     Some(())
 }
 
-fn classify(error: &RequestError) -> ChangeError {
+fn to_change_error(error: &RequestError) -> ChangeError {
     let is_definite = match error {
         RequestError::Unsent(_) => true,
         // The error `UNDECIDED` means that consensus was not reached in time. The change may still win later.

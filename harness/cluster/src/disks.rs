@@ -44,7 +44,7 @@ impl Disk<'_> {
     }
 
     /// Allows the node to reject its data and exit, without that counting as a crash, until its disk is erased.
-    pub fn allow_refusal(&mut self) {
+    pub fn allow_exit_on_bad_data(&mut self) {
         self.node.may_refuse_data = true;
     }
 
@@ -61,7 +61,7 @@ impl Disk<'_> {
     }
 
     /// Returns the exit status if the node has rejected rolled-back or corrupted data. It can then be restarted.
-    pub fn exit_on_bad_data(&mut self) -> Result<Option<ExitEvidence>> {
+    pub fn poll_exit_on_bad_data(&mut self) -> Result<Option<ExitEvidence>> {
         if let Some(exit) = self.node.poll_exit()?
             && self.node.classify_exit(exit)? == Some(ExpectedExit::BadDisk)
         {

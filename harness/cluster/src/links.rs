@@ -57,7 +57,7 @@ impl Links {
 
     /// Delays, loses or alters the packets of some links.
     pub fn impair(&mut self, fault: u64, impaired: &ImpairAct) -> Result<()> {
-        self.faults.impaired.insert(fault, impaired.clone());
+        self.faults.impairment_faults.insert(fault, impaired.clone());
         self.apply_impairments()
     }
 
@@ -77,7 +77,7 @@ impl Links {
         if self.faults.holds.remove(&fault).is_some() {
             self.apply_holds()?;
         }
-        if self.faults.impaired.remove(&fault).is_some() {
+        if self.faults.impairment_faults.remove(&fault).is_some() {
             self.apply_impairments()?;
         }
         self.heal_partition(fault)

@@ -160,7 +160,7 @@ impl Fault for Impair {
 
     fn describe_options(spec: &ImpairSpec) -> OptionsInfo {
         OptionsInfo {
-            leader_is_sole_target: !spec.selection().may_add_nodes_to_leader(),
+            leader_is_sole_target: !spec.selection().may_group_leader_with_others(),
             affects_client_links: spec.clients,
             targeting: Targeting::Never,
             ..OptionsInfo::default()

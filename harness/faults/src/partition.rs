@@ -149,7 +149,7 @@ impl Fault for Partition {
         OptionsInfo {
             // Whether `nodes: leader` isolates the leader alone, instead of a side that includes it.
             leader_is_sole_target: spec.shapes.contains(&Shape::Swizzle)
-                || !spec.selection().may_add_nodes_to_leader(),
+                || !spec.selection().may_group_leader_with_others(),
             targets_random_nodes: Some(spec.nodes.is_empty() && has_random_shape),
             is_outage: true,
             targeting: if splits_in_halves { Targeting::Halves } else { Targeting::Never },

@@ -86,7 +86,7 @@ impl Fault for PortPartition {
 
     fn describe_options(spec: &PortPartitionSpec) -> OptionsInfo {
         OptionsInfo {
-            leader_is_sole_target: !spec.selection().may_add_nodes_to_leader(),
+            leader_is_sole_target: !spec.selection().may_group_leader_with_others(),
             ..OptionsInfo::default()
         }
     }

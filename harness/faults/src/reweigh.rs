@@ -73,7 +73,7 @@ impl Fault for Reweigh {
     ) -> Result<Reweighing, String> {
         let weight = act.weight;
         let is_possible = |node: &&String| {
-            members.weights[*node] != weight && members.has_enough_replicas_with(node, weight)
+            members.weights[*node] != weight && members.has_enough_replicas_at_weight(node, weight)
         };
         let node = members.available_members(&act.nodes).find(is_possible);
         let node = node.ok_or_else(|| format!("no member can get the weight {weight} now"))?;

@@ -84,7 +84,7 @@ impl Nemesis for Rollback {
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if self.stage == Stage::Restored
-            && let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_bad_data()?
+            && let Some(exit) = cx.cluster.disk(&self.node)?.poll_exit_on_bad_data()?
         {
             self.stage = Stage::Idle;
             cx.evidence

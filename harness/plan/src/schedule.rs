@@ -104,7 +104,7 @@ fn draw_entry(
 ) -> Vec<PlannedFault> {
     let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
-    for window in fault.timing().sped_up(speedup).draw_windows(&suite.phases, rng) {
+    for window in fault.timing().sped_up(speedup).draw_periods(&suite.phases, rng) {
         let context = DrawContext { suite, planned, window, follows_leader: false };
         let is_exclusive = |other: &PlannedFault| suite.faults[other.spec].describe().is_exclusive;
         if planned.iter().any(|other| is_exclusive(other) && context.may_overlap(other)) {

@@ -61,7 +61,7 @@ impl<'r> Conductor<'r> {
         // Some clients share one external process, which stays alive while this guard is held.
         let client_process = clients.keep_process_alive();
         supervisor.cluster.supervise_during(clients.await_connectable()).await??;
-        supervisor.find_primary().await;
+        supervisor.discover_primaries().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
         // Run the workloads and faults. The returned timer limits all later waits for the cluster to recover.

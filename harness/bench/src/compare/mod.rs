@@ -108,7 +108,7 @@ impl Comparison {
         let are_paired = retain_paired_runs(&mut before, &mut after);
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
-        let comparison = Comparison::with_validity_checks(&before, &after, are_paired);
+        let comparison = Comparison::with_gaps(&before, &after, are_paired);
         let has_result = !(comparison.metrics.is_empty() && comparison.properties.is_empty());
         ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)

@@ -26,7 +26,7 @@ impl MetricChange {
 
 impl Comparison {
     /// Compares two sides, and collects the gaps. `are_paired` means that the sides took turns on one machine.
-    pub(super) fn with_validity_checks(
+    pub(super) fn with_gaps(
         before: &ComparisonSide,
         after: &ComparisonSide,
         are_paired: bool,

@@ -107,7 +107,7 @@ fn rule(
     waived: Option<Reason>,
 ) -> (Verdict, Vec<Reason>) {
     let waivers = Vec::from_iter(waived.map(|it| format!("{it}=a test").parse().unwrap()));
-    let ruling = Comparison::with_validity_checks(before, after, false).ruling(&waivers);
+    let ruling = Comparison::with_gaps(before, after, false).ruling(&waivers);
     (ruling.verdict(), ruling.undecided.iter().map(|it| it.reason).collect())
 }
 

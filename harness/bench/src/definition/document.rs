@@ -101,8 +101,11 @@ impl Document {
             .ok_or_else(|| unsupported("has no keys with values to measure"))?;
         let allows_many_connections =
             !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
-        let default_connections =
-            if spike.is_some() && allows_many_connections { Spike::CONNECTIONS } else { 32 };
+        let default_connections = if spike.is_some() && allows_many_connections {
+            Spike::DEFAULT_CONNECTIONS
+        } else {
+            32
+        };
         let keyspace = options.keyspace.clone().or(file.keyspace);
         let distribution = options.distribution.or(file.distribution);
         let is_overridden =
@@ -151,8 +154,9 @@ impl Document {
         let for_faults =
             self.phases.as_ref().map_or(faults::DEFAULT_DURATION, faults::working_time);
         let for_faults = (!self.faults.is_empty()).then_some(for_faults);
-        let for_spike =
-            spike.map(|spike| spike.span().end.saturating_add(Spike::AFTER).min(DURATION_MAX));
+        let for_spike = spike.map(|spike| {
+            spike.span().end.saturating_add(Spike::DEFAULT_RECOVERY_DURATION).min(DURATION_MAX)
+        });
         for_faults.max(for_spike).unwrap_or(Duration::from_secs(3))
     }
 

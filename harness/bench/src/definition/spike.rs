@@ -38,9 +38,9 @@ impl Default for Spike {
 
 impl Spike {
     /// The default number of connections. With fewer, requests would queue in the load generator and not in the server.
-    pub(crate) const CONNECTIONS: u32 = 256;
+    pub(crate) const DEFAULT_CONNECTIONS: u32 = 256;
     /// How long the measurement continues after the spike, unless the benchmark sets a `duration`.
-    pub(super) const AFTER: Duration = Duration::from_secs(20);
+    pub(super) const DEFAULT_RECOVERY_DURATION: Duration = Duration::from_secs(20);
 
     pub(crate) fn span(&self) -> Range<Duration> {
         self.at..self.at.saturating_add(self.lasting)

@@ -169,7 +169,7 @@ pub(super) fn not_checked(benchmark: &Benchmark, recording: &Recording) -> Vec<S
         may_lose_members(benchmark).then(|| format!("{name} after the faults, when it {shortfall}"))
     });
     let in_flight = benchmark.connections * benchmark.pipeline;
-    let queues = (benchmark.spike.is_some() && in_flight < Spike::CONNECTIONS)
+    let queues = (benchmark.spike.is_some() && in_flight < Spike::DEFAULT_CONNECTIONS)
         .then(|| format!("the server's own queues, because at most {in_flight} requests of the spike reached it at once"));
     gaps.chain(queues).collect()
 }

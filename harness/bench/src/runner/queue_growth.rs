@@ -48,7 +48,7 @@ impl QueueGrowth {
     }
 
     /// Returns the growth over the whole measured time. Each kind of operation is weighted by how often it occurred.
-    pub(super) fn mean(&self) -> Duration {
+    pub(super) fn weighted_mean(&self) -> Duration {
         let total: u64 = self.by_kind.iter().map(|stats| stats.answered).sum();
         let weighted = self.by_kind.iter().filter_map(|stats| {
             let increase = stats.min_at_end?.saturating_sub(stats.min_at_start?);

@@ -130,7 +130,7 @@ impl<'s> Measurement<'s> {
         self.update_periods(now);
         // A closed loop has no queue.
         if self.schedule.is_some() {
-            self.recording.queue_growth = self.queue_growth.mean();
+            self.recording.queue_growth = self.queue_growth.weighted_mean();
         }
         Recording { timeline: self.periods.map(|tracker| tracker.timeline), ..self.recording }
     }

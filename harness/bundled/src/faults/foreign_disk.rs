@@ -83,7 +83,7 @@ impl Nemesis for ForeignDisk {
         }
         let node = from_ref(&self.node);
         cx.cluster.kill(node).await?;
-        if let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_bad_data()? {
+        if let Some(exit) = cx.cluster.disk(&self.node)?.poll_exit_on_bad_data()? {
             cx.evidence.note("after its start", exit.to_string());
         }
         cx.cluster.disk(&self.node)?.erase()?;
@@ -98,6 +98,6 @@ async fn replace_with_foreign(mut disk: Disk<'_>) -> Result<usize> {
     let config = read_config(disk.node())?;
     let result = foreign_cluster::populate_data_dir(config, &keys).await;
     result.context("failed to create the data directory of another cluster")?;
-    disk.allow_refusal(); // If the node now rejects its data and exits, that does not count as a crash.
+    disk.allow_exit_on_bad_data(); // If the node now rejects its data and exits, that does not count as a crash.
     Ok(keys.len())
 }

@@ -63,7 +63,7 @@ impl Instance {
         match command {
             ProcessCommand::Pause if self.has_image() => fs::write(flag, "")?,
             ProcessCommand::Start | ProcessCommand::Resume if flag.exists() => {
-                fs::remove_file(flag)?
+                fs::remove_file(flag)?;
             }
             _ => {}
         }

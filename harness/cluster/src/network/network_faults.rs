@@ -19,7 +19,7 @@ pub(crate) struct NetworkFaults {
     /// The permanent impairment of all links.
     pub(crate) lan: Option<ImpairAct>,
     pub(crate) partitions: BTreeMap<u64, Grudge>,
-    pub(crate) impaired: BTreeMap<u64, ImpairAct>,
+    pub(crate) impairment_faults: BTreeMap<u64, ImpairAct>,
     pub(crate) holds: BTreeMap<u64, Grudge>,
 }
 
@@ -38,7 +38,7 @@ impl NetworkFaults {
     pub(crate) fn impairments(&self) -> BTreeMap<(String, String), Impairment> {
         let mut links = BTreeMap::<(String, String), Impairment>::new();
         for ImpairAct { links: selected, how: impairment } in
-            self.wan.iter().chain(&self.lan).chain(self.impaired.values())
+            self.wan.iter().chain(&self.lan).chain(self.impairment_faults.values())
         {
             for (from, to) in selected.pairs() {
                 let link = links.entry((from.to_owned(), to.to_owned())).or_default();
@@ -61,11 +61,11 @@ mod tests {
         let mut network_faults = NetworkFaults::default();
         let slow = ImpairAct { links: Grudge::one_way(n1, &names[1..]), how: Impairment::slow() };
         let flaky = ImpairAct { links: Grudge::one_way(n1, n2), how: Impairment::flaky() };
-        network_faults.impaired.extend([(1, slow), (2, flaky)]);
+        network_faults.impairment_faults.extend([(1, slow), (2, flaky)]);
         let both = Impairment { loss: 0.2, ..Impairment::slow() };
         let expected = [(link(n1, n2), both), (link(n1, n3), Impairment::slow())];
         assert_eq!(network_faults.impairments(), expected.into());
-        network_faults.impaired.remove(&2);
+        network_faults.impairment_faults.remove(&2);
         assert_eq!(network_faults.impairments()[&link(n1, n2)], Impairment::slow());
     }
 
@@ -80,9 +80,9 @@ mod tests {
             all.values().map(|how| how.delay.as_millis()).collect::<Vec<_>>()
         };
         let slow = ImpairAct { links: links(), how: Impairment::slow() };
-        network_faults.impaired.insert(1, slow);
+        network_faults.impairment_faults.insert(1, slow);
         assert_eq!(delay(&network_faults), [100, 100]);
-        network_faults.impaired.remove(&1);
+        network_faults.impairment_faults.remove(&1);
         assert_eq!(delay(&network_faults), [50, 50]);
     }
 }

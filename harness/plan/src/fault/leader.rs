@@ -53,14 +53,15 @@ impl ResolvedSpec {
         if entry.targets_leader_and_others() {
             // Plan the fault as if any candidate could be hit. The node that it affects most will be the placeholder.
             let (_, nodes) = spec.selectors_mut().swap_remove(0);
-            *nodes = bindings.order;
+            *nodes = bindings.ranked_nodes;
             return Ok(ResolvedSpec { spec, follows_leader: true, leader_placeholder: None, role });
         }
-        bindings.order.retain(|node| suite.member_names().contains(node));
+        bindings.ranked_nodes.retain(|node| suite.member_names().contains(node));
         if let Some(rng) = rng {
-            bindings.order.shuffle(rng);
+            bindings.ranked_nodes.shuffle(rng);
         }
-        let (spec, leader) = (bindings.bind(entry, suite, path)?, bindings.order.first().cloned());
+        let (spec, leader) =
+            (bindings.bind(entry, suite, path)?, bindings.ranked_nodes.first().cloned());
         Ok(ResolvedSpec { spec, follows_leader: true, leader_placeholder: leader, role })
     }
 }
@@ -73,7 +74,7 @@ fn validate_selector(
     suite: &Suite,
     path: &[PathSegment],
 ) -> ValidationResult {
-    let spans_roles = bindings.order == bindings.all && suite.roles().len() > 1;
+    let spans_roles = bindings.ranked_nodes == bindings.all_nodes && suite.roles().len() > 1;
     let why = match Selector::parse(selector) {
         Selector::State(NodeState::First | NodeState::Second | NodeState::NewLeader, _) => {
             "has a meaning only in the steps of a scenario".to_owned()
@@ -85,7 +86,7 @@ fn validate_selector(
         Selector::All if key != "groups" => return Ok(()),
         Selector::All | Selector::Node(_) | Selector::Role(_) => {
             let nodes = bindings.select(std::slice::from_ref(selector), suite, path)?;
-            if !nodes.iter().any(|node| bindings.order.contains(node)) {
+            if !nodes.iter().any(|node| bindings.ranked_nodes.contains(node)) {
                 return Ok(());
             }
             "may include the leader; use `follower`, `followers` or `others`".to_owned()

@@ -139,7 +139,7 @@ impl LinkSelection<'_> {
     /// Whether a fault that targets the leader may put other nodes on the leader's side.
     /// The leader is unknown when we plan, so at run time it takes the place of the node with the most affected links.
     /// In a one-way partition with equal sides, that node could be on the wrong side. So there the leader stays alone.
-    pub fn may_add_nodes_to_leader(&self) -> bool {
+    pub fn may_group_leader_with_others(&self) -> bool {
         self.direction.is_both() || !self.common.at_once.is_one()
     }
 

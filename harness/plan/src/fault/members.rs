@@ -33,11 +33,12 @@ impl MembershipSnapshot {
     /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`.
     pub fn can_replace(&self, lost: &str, spare: &str) -> bool {
         self.datacentre_of(lost) == self.datacentre_of(spare) && self.spares[spare] > 0
-            || self.has_enough_replicas_with(lost, 0) && self.has_enough_replicas_with(spare, 0)
+            || self.has_enough_replicas_at_weight(lost, 0)
+                && self.has_enough_replicas_at_weight(spare, 0)
     }
 
     /// Whether the data centre of `node` still has enough key-holding members for all replicas if `node` gets `weight`.
-    pub fn has_enough_replicas_with(&self, node: &str, weight: u32) -> bool {
+    pub fn has_enough_replicas_at_weight(&self, node: &str, weight: u32) -> bool {
         let centre = self.datacentre_of(node);
         let weights = self.weights.iter().filter(|(other, _)| self.datacentre_of(other) == centre);
         let others = weights.filter(|(other, weight)| *other != node && **weight > 0).count();
@@ -54,7 +55,7 @@ impl MembershipSnapshot {
 
     /// Returns the first available member among `nodes` whose removal leaves enough members for all replicas.
     pub fn first_removable<'a>(&'a self, nodes: &'a [String]) -> Option<&'a String> {
-        self.available_members(nodes).find(|node| self.has_enough_replicas_with(node, 0))
+        self.available_members(nodes).find(|node| self.has_enough_replicas_at_weight(node, 0))
     }
 
     /// Returns the first spare node among `nodes`.

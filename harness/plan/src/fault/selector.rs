@@ -103,9 +103,9 @@ pub fn require_leader(suite: &Suite, path: &[PathSegment]) -> ValidationResult {
 #[derive(Clone, Debug, Default)]
 pub struct NodeBindings {
     /// The nodes that `all` selects.
-    pub all: Vec<String>,
+    pub all_nodes: Vec<String>,
     /// The list from which state selectors pick. If any selector refers to the leader, the leader is first.
-    pub order: Vec<String>,
+    pub ranked_nodes: Vec<String>,
     /// How many nodes at the end of `ranked_nodes` belong to other shards. They have their own leader, so are not `followers`.
     pub other_role_node_count: usize,
     /// The node that `new-leader` selects, once there is one.
@@ -121,11 +121,17 @@ impl NodeBindings {
         let role = leader_role(selectors).and_then(|name| suite.nodes_of_role(name, &[]).ok());
         let order =
             all.iter().filter(|node| role.as_ref().is_none_or(|nodes| nodes.contains(node)));
-        NodeBindings { order: order.cloned().collect(), all, ..NodeBindings::default() }
+        NodeBindings {
+            ranked_nodes: order.cloned().collect(),
+            all_nodes: all,
+            ..NodeBindings::default()
+        }
     }
 
     pub(crate) fn followers(&self) -> &[String] {
-        self.order.get(1..self.order.len() - self.other_role_node_count).unwrap_or_default()
+        self.ranked_nodes
+            .get(1..self.ranked_nodes.len() - self.other_role_node_count)
+            .unwrap_or_default()
     }
 
     /// Returns the nodes that can become the new leader.
@@ -185,21 +191,21 @@ impl NodeBindings {
                 return Err(ValidationError::at(path, message).help(help));
             }
             Selector::Role(role) => return suite.nodes_of_role(role, path),
-            Selector::All => return Ok(self.all.clone()),
+            Selector::All => return Ok(self.all_nodes.clone()),
             Selector::State(state, role) => (state, role),
         };
         if let Some(nodes) = role.map(|role| suite.nodes_of_role(role, path)).transpose()?
-            && !self.order.iter().all(|node| nodes.contains(node))
+            && !self.ranked_nodes.iter().all(|node| nodes.contains(node))
         {
             let message =
                 format!("`{selector}` is in another role than the entry's other selectors");
             return Err(ValidationError::at(path, message).help("use one entry for each role"));
         }
         let nodes = match state {
-            NodeState::Leader | NodeState::First => self.order.get(..1),
-            NodeState::Follower | NodeState::Second => self.order.get(1..2),
+            NodeState::Leader | NodeState::First => self.ranked_nodes.get(..1),
+            NodeState::Follower | NodeState::Second => self.ranked_nodes.get(1..2),
             NodeState::Followers => Some(self.followers()),
-            NodeState::Others => self.order.get(2..),
+            NodeState::Others => self.ranked_nodes.get(2..),
             NodeState::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
             NodeState::NewLeader => {
                 bail_at!(path, "`new-leader` needs an earlier `await: new-leader`")
@@ -207,7 +213,7 @@ impl NodeBindings {
         };
         match nodes {
             Some(nodes) if !nodes.is_empty() => Ok(nodes.to_vec()),
-            _ => bail_at!(path, "`{selector}` needs more than {} nodes", self.order.len()),
+            _ => bail_at!(path, "`{selector}` needs more than {} nodes", self.ranked_nodes.len()),
         }
     }
 }

@@ -140,7 +140,7 @@ pub struct FaultPeriod {
 
 impl FaultTiming {
     /// Chooses the random periods in which one fault of the suite is active. All end within the faults phase.
-    pub(crate) fn draw_windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
+    pub(crate) fn draw_periods(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
         let (begin, end) = (phases.warm_up, phases.warm_up + phases.faults);
         let FaultTiming { every, at, after_operations, lasting } = self;
         let Some(every) = every else {
@@ -221,7 +221,7 @@ mod tests {
     };
 
     fn windows(timing: FaultTiming) -> Vec<FaultPeriod> {
-        timing.draw_windows(&PHASES, &mut Seed(1).stream("pace"))
+        timing.draw_periods(&PHASES, &mut Seed(1).stream("pace"))
     }
 
     #[test]

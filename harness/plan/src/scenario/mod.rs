@@ -257,7 +257,7 @@ pub fn initial_bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suit
         && let Some(role) = suite.roles().iter().find(|role| role.contains(node))
         && role.ready_made.is_some()
     {
-        bindings.order.sort_by_key(|node| !role.contains(node));
+        bindings.ranked_nodes.sort_by_key(|node| !role.contains(node));
     }
     bindings
 }

@@ -18,7 +18,7 @@ pub fn validate(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Va
             .map_err(|error| error.within(path))?;
         if *step == ScenarioStep::Await(Trigger::Leader) {
             // The leader may have changed, so the remaining steps get fresh bindings. Only `new-leader` keeps its node.
-            let fresh = super::initial_bindings(&steps[index + 1..], bindings.all, suite);
+            let fresh = super::initial_bindings(&steps[index + 1..], bindings.all_nodes, suite);
             bindings = NodeBindings { new_leader: bindings.new_leader, ..fresh };
         }
         // A kill takes effect at once, but a pause or a partition does nothing unless time passes before it is stopped.
@@ -71,7 +71,7 @@ pub fn validate_step<'s>(
             return Err(invalid("is longer than any run"));
         }
         ScenarioStep::Await(Trigger::NewLeader) => {
-            bindings.new_leader = Some(second_node(&bindings.order)?);
+            bindings.new_leader = Some(second_node(&bindings.ranked_nodes)?);
         }
         ScenarioStep::Await(Trigger::LeaderOf(role)) => drop(suite.nodes_of_role(role, step_path)?),
         ScenarioStep::Await(Trigger::NewLeaderOf(role)) => {

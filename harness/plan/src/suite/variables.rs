@@ -95,7 +95,7 @@ pub(super) fn expand(
             for name in template.variables.keys() {
                 unused.remove(*name);
             }
-            let bound = template.bind(&values);
+            let bound = template.render_or_defer(&values);
             failure = bound.as_ref().err().map(|why| ValidationError::at(yaml_path![section], why));
             return bound.ok().as_deref().map(to_scalar);
         }
@@ -136,7 +136,7 @@ impl<'a> Template<'a> {
     }
 
     /// Renders the template. If it needs per-node values, only prefixes it with a `set` for each suite variable.
-    fn bind(&self, values: &VariableValues) -> Result<String, String> {
+    fn render_or_defer(&self, values: &VariableValues) -> Result<String, String> {
         if let Some(name) = self.variables.keys().find(|name| is_ambiguous(&values[**name])) {
             return Err(format!(
                 "an expression would take {} as text. Spell it as in 0.5, 7 or true, or write \

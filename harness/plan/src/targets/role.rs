@@ -108,7 +108,7 @@ impl NodeRole {
     pub fn from_compose(role: compose::Role, target: &Description) -> NodeRole {
         let compose::Role { name, nodes, image, port, serves_clients } = role;
         let (image, clients) = (Some(image), Some(serves_clients));
-        let role = NodeRole { name, nodes, port, image, clients, ..NodeRole::default() };
+        let role = NodeRole { name, nodes, clients, image, port, ..NodeRole::default() };
         if !serves_clients {
             return role;
         }

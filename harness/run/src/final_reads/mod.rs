@@ -84,8 +84,8 @@ fn describe_cluster_state(
     state.backoff_ms = tcp_backoff(run).as_millis() as u64;
     state.members = supervisor.members().into_iter().map(|(name, _)| name).collect();
     for workload in &run.clients.workloads {
-        let stats = run.availability.stats_of(&**workload);
-        let peers = stats.peers(&OperationKind::Read);
+        let served = run.availability.stats_of(&**workload);
+        let peers = served.peers(&OperationKind::Read);
         let peers = state.members.iter().filter(|node| peers.contains(node.as_str())).cloned();
         state.peers.insert(workload.describe().keyspace.to_owned(), peers.collect());
     }

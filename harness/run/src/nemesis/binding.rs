@@ -52,7 +52,7 @@ impl FaultScheduler {
             return Ok(acts);
         }
         // Forget the leader: if the membership change has to wait, another node may lead by then.
-        self.leader_bindings.remove(&(fault.spec, fault.at));
+        self.resolved_leaders.remove(&(fault.spec, fault.at));
         // `subjects` lists the nodes that could join or leave, best first. Try their node groups in that order.
         let mut groups = cluster.groups.to_vec();
         let rank = |group: &NodeGroup| first.subjects.iter().position(|node| group.contains(node));
@@ -86,14 +86,14 @@ impl FaultScheduler {
         let Some(entry) = entry.filter(|entry| !entry.targets_leader_and_others()) else {
             return Ok(None);
         };
-        let binding = self.leader_bindings.entry((fault.spec, fault.at)).or_default();
+        let binding = self.resolved_leaders.entry((fault.spec, fault.at)).or_default();
         let mut members = suite.node_names();
         members.retain(|node| !cluster.is_spare(node));
         if binding.acts.is_none() && members != suite.member_names() {
             let mut rng = Seed(*seed).stream(&format!("redraw/{}", fault.fault));
             let mut bindings =
                 NodeBindings::new(shuffled(&members, &mut rng), &entry.all_selectors(), suite);
-            bindings.order.sort_by_key(|node| node != leader); // The selector `leader` takes the first node.
+            bindings.ranked_nodes.sort_by_key(|node| node != leader); // The selector `leader` takes the first node.
             let spec = bindings.bind(entry, suite, &[]);
             let spec = spec.and_then(|spec| spec.validate(suite, &[]).map(|()| spec));
             let window =
@@ -123,7 +123,7 @@ impl FaultScheduler {
             let mut bound = PlannedFault { act, ..fault.clone() };
             if index > 0 {
                 bound.fault = self.next_fault_number(cluster);
-                self.extra_faults.entry(fault.fault).or_default().push(bound.fault);
+                self.fault_copies.entry(fault.fault).or_default().push(bound.fault);
                 self.record_begin(Kind::Invoke, fault_record(&bound))?;
             }
             self.inject(cluster, &bound).await?;
@@ -143,8 +143,8 @@ impl FaultScheduler {
         let mut nodes = fault.leader_candidates(&cluster.plan.suite, &[])?;
         // `fault.leader` is the plan's placeholder for the leader. If several groups have a leader, prefer its group.
         nodes.sort_by_key(|node| fault.leader.as_ref() != Some(node));
-        let is_first_attempt = !self.leader_bindings.contains_key(&key);
-        let LeaderBinding { query, leader, .. } = self.leader_bindings.entry(key).or_default();
+        let is_first_attempt = !self.resolved_leaders.contains_key(&key);
+        let LeaderBinding { query, leader, .. } = self.resolved_leaders.entry(key).or_default();
         let mut result = leader.clone().map_or_else(|| query.poll(cluster, &nodes), Ok);
         if result.is_err() && is_first_attempt {
             tokio::time::sleep(FIRST_ANSWER_WAIT).await;

@@ -18,7 +18,7 @@ impl FaultScheduler {
         let corrupted =
             nodes.filter(|(name, node)| node.runs_on_corrupt_data && !reserved.contains(*name));
         for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            let Some(exit) = cluster.disk(&node)?.exit_on_bad_data()? else { continue };
+            let Some(exit) = cluster.disk(&node)?.poll_exit_on_bad_data()? else { continue };
             let (should_restart, outcome) = if cluster.tested_nodes().count() > 1 {
                 cluster.disk(&node)?.erase()?;
                 (true, format!("{exit}; restarted with an empty directory"))

@@ -51,10 +51,10 @@ pub(crate) struct FaultScheduler {
     /// A pending query that asks all nodes whether they have caught up. A paused node delays the answer.
     backlog_query: Option<JoinHandle<CatchUpBacklog>>,
     /// The node that each fault aimed at "the leader" resolved to. Key: (index in the suite's `faults`, planned time).
-    leader_bindings: BTreeMap<(usize, Duration), binding::LeaderBinding>,
+    resolved_leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
     /// A fault may be copied for nodes that joined after planning. Maps its number to the copies, which end with it.
-    extra_faults: BTreeMap<u64, Vec<u64>>,
+    fault_copies: BTreeMap<u64, Vec<u64>>,
     /// How many faults were added during the run. It serves to give each of them an unused number.
     unplanned_fault_count: u64,
     /// The names of the node groups in which a membership change has begun.
@@ -65,7 +65,7 @@ pub(crate) struct FaultScheduler {
     step_evidence: BTreeMap<u64, Note>,
     pub(crate) crashed_nodes: BTreeSet<String>,
     /// The evidence of the faults that have ended without an effect, by number.
-    ineffective: BTreeMap<u64, Note>,
+    ineffective_fault_evidence: BTreeMap<u64, Note>,
     /// The count of successful client operations at the last file corruption. It shows whether any succeeded since.
     successes_at_corruption: u64,
 }
@@ -102,15 +102,15 @@ impl FaultScheduler {
             recovering: BTreeMap::new(),
             restart_watch: RestartWatch::default(),
             backlog_query: None,
-            leader_bindings: BTreeMap::new(),
+            resolved_leaders: BTreeMap::new(),
             scenarios: scenario::Scenarios::default(),
             changed_groups: BTreeSet::new(),
-            extra_faults: BTreeMap::new(),
+            fault_copies: BTreeMap::new(),
             unplanned_fault_count: 0,
             is_failing_over: false,
             step_evidence: BTreeMap::new(),
             crashed_nodes: BTreeSet::new(),
-            ineffective: BTreeMap::new(),
+            ineffective_fault_evidence: BTreeMap::new(),
             successes_at_corruption: 0,
         }
     }
@@ -214,7 +214,7 @@ impl FaultScheduler {
     /// Heals `fault`, and records its evidence. Does nothing if the fault is not active.
     pub(crate) async fn end(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
         self.end_scenario(cluster, fault).await?;
-        for companion in self.extra_faults.remove(&fault).unwrap_or_default() {
+        for companion in self.fault_copies.remove(&fault).unwrap_or_default() {
             self.end_fault(cluster, companion).await?;
         }
         self.end_fault(cluster, fault).await
@@ -327,7 +327,8 @@ impl FaultScheduler {
     /// Records the end of a fault with all its evidence.
     fn finish_fault(&mut self, state: &ActiveFault) -> Result<()> {
         if !state.evidence.shows_effect() {
-            self.ineffective.insert(state.planned.fault, state.evidence.notes().clone());
+            self.ineffective_fault_evidence
+                .insert(state.planned.fault, state.evidence.notes().clone());
         }
         self.record_end(&state.planned, &state.evidence)
     }

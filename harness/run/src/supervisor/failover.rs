@@ -115,7 +115,7 @@ impl Failover {
         let connects = |from: &str, to: &str| links.connects(from, to);
         if has_majority(&self.primary, &self.nodes, &roles, connects) {
             self.missing_since = None;
-            return self.start_followers(cluster, scheduler).await;
+            return self.restart_pending_replicas(cluster, scheduler).await;
         }
         if self.missing_since.is_none() && !is_primary_faulted {
             return Ok(());
@@ -148,7 +148,7 @@ impl Failover {
 
     /// Restarts the pending replicas that can reach the primary, unless a fault controls their process. A node that is
     /// down needs no restart here: it becomes a replica at its next start.
-    async fn start_followers(
+    async fn restart_pending_replicas(
         &mut self,
         cluster: &mut Cluster,
         scheduler: &FaultScheduler,

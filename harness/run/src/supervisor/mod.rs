@@ -77,7 +77,7 @@ impl<'r> Supervisor<'r> {
         self.cluster.supervise().await
     }
 
-    pub(crate) async fn find_primary(&mut self) {
+    pub(crate) async fn discover_primaries(&mut self) {
         for failover in &mut self.failovers {
             failover.find_primary(&self.cluster).await;
         }

@@ -90,7 +90,7 @@ impl ContainerWorkloads {
         seed: u64,
         manifest: &mut Manifest,
     ) -> Result<()> {
-        let TemplateChoice { mut commands, alternatives, skipped } =
+        let TemplateChoice { mut commands, other_templates: alternatives, skipped } =
             TemplateChoice::new(candidates, seed)?;
         if !alternatives.is_empty() {
             let names = alternatives.join(", ");
@@ -199,7 +199,7 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<ContainerPrograms>, 
         // An exited workload container stays a candidate, so that running its commands reports an error.
         let has_ended = !is_workload && !cluster.is_running_or_restarting(&name);
         let programs = programs_of(&node_dir);
-        candidates.push(ContainerPrograms { name, programs, is_workload, has_ended });
+        candidates.push(ContainerPrograms { name, programs, is_workload, has_exited: has_ended });
     }
     Ok((candidates, manifest))
 }

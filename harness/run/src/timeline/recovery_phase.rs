@@ -156,9 +156,10 @@ impl RecoveryState {
 impl ExpectedTraffic<'_> {
     /// Returns the state of one workload. If several operations are awaited, it names the most general.
     pub(crate) fn recovery(&self, keyspace: &str, stats: &WorkloadStats) -> RecoveryState {
-        let mut states = Vec::new();
+        let mut candidates = Vec::new();
         if !stats.all.is_empty() {
-            states.push(required_recovery(stats.all.cluster, format!("operation of {keyspace}")));
+            candidates
+                .push(required_recovery(stats.all.cluster, format!("operation of {keyspace}")));
         }
         for node in stats.all.peers(Some(&stats.all)) {
             let after_faults = stats.all.on_node(node);
@@ -168,21 +169,27 @@ impl ExpectedTraffic<'_> {
                 || after_faults.last_event.unwrap_or(stats.healed_at) >= self.recent_since;
             if self.is_running(node) && is_expected {
                 let operation = format!("operation of {keyspace} through {node}");
-                states.push(required_recovery(after_faults, operation));
+                candidates.push(required_recovery(after_faults, operation));
             }
         }
         for (kind, series) in stats.required_kinds() {
             let operation = format!("{kind} of {keyspace}");
-            states.extend(self.recovery_if_attempted(stats, series.cluster, operation));
+            candidates.extend(self.recovery_if_attempted(stats, series.cluster, operation));
             for node in stats.peers(kind).into_iter().filter(|node| self.is_running(node)) {
                 let operation = format!("{kind} of {keyspace} through {node}");
-                states.extend(self.recovery_if_attempted(stats, series.on_node(node), operation));
+                candidates.extend(self.recovery_if_attempted(
+                    stats,
+                    series.on_node(node),
+                    operation,
+                ));
             }
         }
-        if let Some(first) = states.iter().position(|it| matches!(it, RecoveryState::Awaiting(_))) {
-            return states.swap_remove(first);
+        if let Some(first) =
+            candidates.iter().position(|it| matches!(it, RecoveryState::Awaiting(_)))
+        {
+            return candidates.swap_remove(first);
         }
-        states.into_iter().fold(RecoveryState::AvailableSince(stats.healed_at), Ord::max)
+        candidates.into_iter().fold(RecoveryState::AvailableSince(stats.healed_at), Ord::max)
     }
 
     fn is_running(&self, node: &str) -> bool {

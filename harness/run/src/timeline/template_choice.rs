@@ -18,14 +18,14 @@ pub(crate) struct ContainerPrograms {
     /// Whether this is a workload container: a client that tests the other containers.
     pub(crate) is_workload: bool,
     /// Whether the container has exited and will not restart, like a one-off setup job.
-    pub(crate) has_ended: bool,
+    pub(crate) has_exited: bool,
 }
 
 #[derive(Default)]
 pub(crate) struct TemplateChoice {
     pub(crate) commands: BTreeMap<String, Command>,
     /// The templates that other seeds choose.
-    pub(crate) alternatives: Vec<String>,
+    pub(crate) other_templates: Vec<String>,
     /// The commands that no seed can run, each with the reason.
     pub(crate) skipped: Vec<String>,
 }
@@ -38,7 +38,7 @@ impl ContainerPrograms {
 
 impl TemplateChoice {
     pub(crate) fn new(containers: &[ContainerPrograms], seed: u64) -> Result<TemplateChoice> {
-        let running = containers.iter().filter(|container| !container.has_ended);
+        let running = containers.iter().filter(|container| !container.has_exited);
         let runnable = running.flat_map(ContainerPrograms::commands).collect_vec();
         let has_drivers = runnable.iter().any(|command| runs_under_faults(&command.name));
         let eligible = runnable.iter().filter(|it| !has_drivers || runs_under_faults(&it.name));
@@ -63,9 +63,9 @@ impl TemplateChoice {
                 choice.skipped.push(format!("{template}/{name} of {} ({reason})", container.name));
             }
         }
-        choice.alternatives.extend(templates);
-        if let Some(index) = seed.checked_rem(choice.alternatives.len() as u64) {
-            let template = choice.alternatives.remove(index as usize);
+        choice.other_templates.extend(templates);
+        if let Some(index) = seed.checked_rem(choice.other_templates.len() as u64) {
+            let template = choice.other_templates.remove(index as usize);
             choice.add_commands(containers, &template);
         }
         Ok(choice)
@@ -73,7 +73,7 @@ impl TemplateChoice {
 
     fn add_commands(&mut self, containers: &[ContainerPrograms], template: &str) {
         let has_one_workload_container = containers.iter().filter(|it| it.is_workload).count() == 1;
-        for container in containers.iter().filter(|container| !container.has_ended) {
+        for container in containers.iter().filter(|container| !container.has_exited) {
             let programs = container.programs.iter().filter(|program| program.template == template);
             for Program { name, .. } in programs {
                 let program = Some(Path::new(TEMPLATES).join(template).join(name));
@@ -101,7 +101,7 @@ mod tests {
                 .map(|(template, name)| Program { template: template.into(), name: name.into() })
                 .collect(),
             is_workload: name == "client",
-            has_ended: name == "job",
+            has_exited: name == "job",
         }
     }
 
@@ -117,7 +117,7 @@ mod tests {
         {
             let choice = TemplateChoice::new(&containers, seed).unwrap();
             assert_eq!(choice.commands.keys().join(" "), commands);
-            assert_eq!(choice.alternatives, [other]);
+            assert_eq!(choice.other_templates, [other]);
             assert_eq!(
                 choice.skipped,
                 [

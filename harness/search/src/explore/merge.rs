@@ -134,7 +134,7 @@ impl ShardGroup {
         for Input { state, directory: source } in parts {
             let is_new = state.calls.is_disjoint(&merged.calls);
             if state.results.seed == seed {
-                merged.numbers.add(&state.numbers); // The run numbers that this seed has used up.
+                merged.numbers.merge(&state.numbers); // The run numbers that this seed has used up.
             }
             if is_new {
                 merged.results.add_runs(&state.results);

@@ -23,7 +23,7 @@ impl RunNumbers {
     }
 
     /// Marks the lowest unused number that belongs to `shard` as used, and returns it.
-    pub(super) fn take(&mut self, shard: Shard) -> u64 {
+    pub(super) fn take_next(&mut self, shard: Shard) -> u64 {
         let mut number = self.drawn.wrapping_add(1);
         // `has_run` tells whether an index, counted from 0, belongs to the shard. Run numbers count from 1.
         while !shard.has_run(number.wrapping_sub(1)) || !self.ahead.insert(number) {
@@ -33,7 +33,7 @@ impl RunNumbers {
         number
     }
 
-    pub(super) fn add(&mut self, other: &RunNumbers) {
+    pub(super) fn merge(&mut self, other: &RunNumbers) {
         self.drawn = self.drawn.max(other.drawn);
         self.ahead.extend(&other.ahead);
         self.ahead = self.ahead.split_off(&self.drawn.saturating_add(1));
@@ -66,12 +66,12 @@ mod tests {
                 for (number, &runs) in (1..).zip(&round) {
                     let shard = format!("{number}/{}", round.len()).parse().unwrap();
                     let mut own = base.clone();
-                    prop_assert!((0..runs).all(|_| taken.insert(own.take(shard))));
-                    merged.add(&own);
+                    prop_assert!((0..runs).all(|_| taken.insert(own.take_next(shard))));
+                    merged.merge(&own);
                 }
             }
             while taken.len() < 200 {
-                prop_assert!(taken.insert(merged.take(Shard::UNSHARDED)));
+                prop_assert!(taken.insert(merged.take_next(Shard::UNSHARDED)));
             }
             prop_assert_eq!(taken.last(), Some(&200));
         }

@@ -113,11 +113,11 @@ impl ExplorationState {
         initial_runs: &InitialRuns,
         generate: SuiteGenerator,
     ) -> (u64, Plan, Choices) {
-        let number = self.numbers.take(self.shard.unwrap_or(Shard::UNSHARDED));
+        let number = self.numbers.take_next(self.shard.unwrap_or(Shard::UNSHARDED));
         let mut rng = Seed(self.results.seed).stream(&format!("explore/{number}"));
         let mut choices =
             if let Some(recipe) = initial_runs.recipes.get(number.wrapping_sub(1) as usize) {
-                Choices::following(rng, recipe.clone())
+                Choices::from_recipe(rng, recipe.clone())
             } else {
                 let parent = self.corpus.choose_parent(&mut rng);
                 Choices::new(rng, parent)

@@ -36,7 +36,7 @@ pub(crate) struct ReportArguments {
 }
 
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
-    let recheck = arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
+    let recheck = arguments.snapshot.with_comparison(FindingsOrigin::SavedHistory, |reporter| {
         if arguments.snapshot.is_given() {
             // A snapshot file holds the expected findings. Print the output only if the new findings differ from them.
             buffer_stdout();

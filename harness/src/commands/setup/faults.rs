@@ -111,7 +111,7 @@ fn markdown() -> String {
 }
 
 /// Whether `parameter` is documented on the page on suites: `nodes` or `at-once`, with the same text as for `kill`.
-fn is_common(parameter: &FaultParameter) -> bool {
+fn is_documented_elsewhere(parameter: &FaultParameter) -> bool {
     let mut common =
         catalogue().filter(|entry| entry.kind == "kill").flat_map(|entry| entry.parameters);
     ["nodes", "at-once"].contains(&parameter.name)
@@ -131,7 +131,8 @@ fn markdown_section(entry: &CatalogueEntry) -> String {
     let row = |key: &FaultParameter| {
         format!("| `{}` | {} | {} |\n", key.name, key.value_type, key.description)
     };
-    let rows: String = parameters.iter().filter(|key| !is_common(key)).map(row).collect();
+    let rows: String =
+        parameters.iter().filter(|key| !is_documented_elsewhere(key)).map(row).collect();
     let table = match &rows[..] {
         "" => String::new(),
         rows => format!("| key | type | meaning |\n|---|---|---|\n{rows}\n"),

@@ -79,8 +79,8 @@ fn support_table() -> String {
     let custom_target = serde_yaml::from_str(
         "{ start: [server], client: { command: [client] }, membership: { list: [ls], remove: [rm] } }",
     );
-    let named = names.iter().cloned().map(TargetSpec::Named);
-    let specs = named.chain([custom_target.expect("a valid target")]);
+    let built_in = names.iter().cloned().map(TargetSpec::Named);
+    let specs = built_in.chain([custom_target.expect("a valid target")]);
     let resolve = |spec| registry::resolve_target(Some(&spec)).expect("a known target");
     let targets =
         specs.map(|spec| ResolvedTarget::new(resolve(spec), &["n1".to_owned()])).collect_vec();

@@ -263,7 +263,7 @@ impl Reporter {
         match verdict {
             Some(verdict) => self.ensure_case_for(verdict, message),
             None => {
-                self.recorder.invocation.error = message.or(self.recorder.invocation.error.take())
+                self.recorder.invocation.error = message.or(self.recorder.invocation.error.take());
             }
         }
     }

@@ -72,7 +72,7 @@ impl SnapshotDirectory<'_> {
         }
         let mut codes = Vec::new();
         for (snapshot, file) in &pairs {
-            let origin = FindingsOrigin::Recorded;
+            let origin = FindingsOrigin::SavedHistory;
             let work = |reporter: &mut Reporter| check(file, reporter);
             codes.push(self.options.run_and_compare(snapshot, origin, reporter, work)?);
         }
@@ -136,7 +136,7 @@ impl SnapshotDirectory<'_> {
         let mut collected = CollectedFindings::default();
         collected.add(&findings, summary.known.as_ref());
         let file = SnapshotFile::open(&self.snapshot_path(&run.suite, run.seed))?;
-        let comparison = self.options.compare(&file, &collected, FindingsOrigin::Live);
+        let comparison = self.options.compare(&file, &collected, FindingsOrigin::NewRun);
         let comparison = comparison.map_err(|failure| failure.error)?;
         comparison.apply_to(run);
         run.scope.not_checked.extend(comparison.not_checked);

@@ -36,8 +36,8 @@ pub(crate) struct SnapshotOptions {
 /// Whether findings come from a saved history, which is deterministic, or from a new run of a cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FindingsOrigin {
-    Recorded,
-    Live,
+    SavedHistory,
+    NewRun,
 }
 
 struct SnapshotComparison {
@@ -103,7 +103,7 @@ impl SnapshotOptions {
             // An unknown verdict is reproducible for a saved history, but not for a new run.
             let is_undecided = collected.is_incomplete || code == exit_code(Verdict::Unknown);
             let is_verdict = code < WRONG_USAGE; // The higher exit codes are errors.
-            !(origin == FindingsOrigin::Live && is_undecided) && is_verdict && signal_count() == 0
+            !(origin == FindingsOrigin::NewRun && is_undecided) && is_verdict && signal_count() == 0
         });
         let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
         let is_match = matches!(comparison, Some(Ok(SnapshotComparison { is_match: true, .. })));
@@ -138,8 +138,11 @@ impl SnapshotOptions {
         if collected.findings.is_empty() {
             bail_usage!("with these options, there are no findings for --snapshot");
         }
-        let default_form =
-            if origin == FindingsOrigin::Live { SnapshotForm::Outline } else { SnapshotForm::Full };
+        let default_form = if origin == FindingsOrigin::NewRun {
+            SnapshotForm::Outline
+        } else {
+            SnapshotForm::Full
+        };
         let snapshot = collected.snapshot(self.snapshot_form.unwrap_or(default_form));
         let diff = snapshot.diff(file.text.as_deref().unwrap_or_default());
         let outcome = match (&diff, &file.text) {
@@ -154,7 +157,7 @@ impl SnapshotOptions {
         // Only a mismatch fails. Undecided checks do not make this unknown, because the snapshot expects them.
         let verdict = Verdict::of(diff.is_some() && !self.update_snapshot, &[]);
         let (is_match, is_accepted) = (diff.is_none(), verdict == Verdict::Valid);
-        let lists_waivers = is_match && origin == FindingsOrigin::Recorded;
+        let lists_waivers = is_match && origin == FindingsOrigin::SavedHistory;
         let waivers = || results::gaps::waived(&Ruling::of_findings(&collected.findings).waived);
         Ok(SnapshotComparison {
             verdict,

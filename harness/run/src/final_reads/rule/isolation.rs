@@ -119,8 +119,8 @@ fn next_while_isolated(
     } else {
         cx.deadlines.unreachable_deadline(time)
     };
-    let ready = unfinished.iter().filter(|(until, _)| *until <= time);
-    let reads: Vec<_> = ready.map(|(_, stage)| stage.next_isolated_round(strict_after)).collect();
+    let due_now = unfinished.iter().filter(|(until, _)| *until <= time);
+    let reads: Vec<_> = due_now.map(|(_, stage)| stage.next_isolated_round(strict_after)).collect();
     match unfinished.iter().map(|(until, _)| *until).min() {
         None => FinalReadAction::Isolate(ReadIsolation::default()), // `is_active` is false: heal.
         Some(_) if !reads.is_empty() => FinalReadAction::Read(reads),

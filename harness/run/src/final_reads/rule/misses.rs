@@ -61,7 +61,7 @@ impl MissedObligations {
             misses.differing_key.clone_from(&comparison.differing);
             match propagation_deadline(cx, workload, rounds).filter(|due| *due > last.round.began) {
                 Some(due) => {
-                    misses.pending_keys.extend(comparison.differing.clone().map(|key| (key, due)))
+                    misses.pending_keys.extend(comparison.differing.clone().map(|key| (key, due)));
                 }
                 None => misses.lacks_data = comparison.differing.is_some(),
             }

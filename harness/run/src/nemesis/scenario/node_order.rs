@@ -1,5 +1,5 @@
 //! Orders the nodes by leadership for one pass through a scenario (a script of faults). Node selectors such as `leader`
-//! or `minority` pick their nodes by position in this order (`NodeBindings::order`).
+//! or `minority` pick their nodes by position in this order (`NodeBindings::ranked_nodes`).
 
 use cluster::leadership::LeaderQuery;
 use itertools::Itertools as _;
@@ -19,17 +19,17 @@ pub(super) fn put_leader_first(
     query: &mut LeaderQuery,
     cx: &RoundContext<'_>,
 ) -> Result<(), &'static str> {
-    let leader = query.poll(cx.cluster, &bindings.order)?;
+    let leader = query.poll(cx.cluster, &bindings.ranked_nodes)?;
     let down = cx.scheduler.reserved_nodes();
     let group_of = |node: &String| cx.cluster.nodes()[node].probe.node.group();
     let is_led_by = |node: &String, leader: &str| group_of(node).contains(leader);
     let is_led_by_other = |node: &String| {
         !is_led_by(node, &leader) && query.leaders.iter().any(|it| is_led_by(node, it))
     };
-    bindings.order.sort_by_key(|it| {
+    bindings.ranked_nodes.sort_by_key(|it| {
         (is_led_by_other(it), !is_led_by(it, &leader), *it != leader, down.contains(it))
     });
     bindings.other_role_node_count =
-        bindings.order.iter().filter(|node| is_led_by_other(node)).count();
+        bindings.ranked_nodes.iter().filter(|node| is_led_by_other(node)).count();
     Ok(())
 }

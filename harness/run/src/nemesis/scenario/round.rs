@@ -98,7 +98,7 @@ impl ScenarioRound {
 
     /// Executes steps until one has to wait. After the last step, waits until all faults with a duration have ended.
     pub(super) async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<RoundState> {
-        if self.bindings.order.is_empty() && !self.try_bind(cx) {
+        if self.bindings.ranked_nodes.is_empty() && !self.try_bind(cx) {
             return Ok(RoundState::Waiting);
         }
         self.apply_due_faults(cx).await?;
@@ -151,7 +151,7 @@ impl ScenarioRound {
             self.faults.iter().find_map(|fault| scheduler.delay_reason(fault.planned.fault));
         let delay = delay.map_or_default(|why| format!(": {why}"));
         match self.scenario.steps.get(self.step_index) {
-            _ if self.bindings.order.is_empty() => {
+            _ if self.bindings.ranked_nodes.is_empty() => {
                 "before all nodes were back and any needed leader was known".to_owned()
             }
             Some(step) => {
@@ -185,7 +185,7 @@ impl ScenarioRound {
             bindings.leaders = known_leaders(&self.leader_query, cx);
         }
         (self.bindings, self.step_started_at) = (bindings, Instant::now());
-        !self.bindings.order.is_empty()
+        !self.bindings.ranked_nodes.is_empty()
     }
 
     /// Binds the selectors in `steps` to the cluster's current members, in the round's random order.
@@ -212,9 +212,9 @@ impl ScenarioRound {
         let mut leaders = known_leaders(query, cx);
         // Keep the earlier leaders of other roles, because an active fault may already have deposed them.
         if !self.faults.is_empty() && !self.bindings.leaders.is_empty() {
-            leaders.retain(|it| bindings.order.contains(it));
+            leaders.retain(|it| bindings.ranked_nodes.contains(it));
             let former = self.bindings.leaders.iter();
-            leaders.extend(former.filter(|it| !bindings.order.contains(it)).cloned());
+            leaders.extend(former.filter(|it| !bindings.ranked_nodes.contains(it)).cloned());
         }
         Ok(NodeBindings { new_leader, leaders, ..bindings })
     }

@@ -49,7 +49,7 @@ impl<'s> Controller<'s> {
         let Ok(Some(ControlCall { request, responder })) = call else { return Ok(true) };
         match request {
             ControlRequest::Attach => {
-                responder.send(queries::connection_info(self.session, supervisor))
+                responder.send(queries::connection_info(self.session, supervisor));
             }
             ControlRequest::Status => {
                 supervisor.record_crashes()?;

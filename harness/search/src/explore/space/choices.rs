@@ -35,7 +35,7 @@ impl Choices {
     }
 
     /// Begins a run that takes the options in `recipe` wherever possible. An entry `fault` also applies to `fault#N`.
-    pub(crate) fn following(rng: ChaCha8Rng, recipe: Recipe) -> Choices {
+    pub(crate) fn from_recipe(rng: ChaCha8Rng, recipe: Recipe) -> Choices {
         Choices { inherited: recipe, ..Choices::new(rng, None) }
     }
 

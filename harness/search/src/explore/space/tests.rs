@@ -126,8 +126,9 @@ fn without_a_leader_an_exploration_opens_with_random_faults_and_deletes() {
     for (name, deletes) in [("garage-degraded", true), ("consul", false)] {
         let space = of(name);
         let recipe = InitialRuns::for_space(&space).recipes.remove(0);
-        let suite =
-            space.draw(no_generator, &mut Choices::following(Seed(1).stream("test"), recipe)).suite;
+        let suite = space
+            .draw(no_generator, &mut Choices::from_recipe(Seed(1).stream("test"), recipe))
+            .suite;
         let operations = suite.workloads[0].workload.build().describe().operations;
         assert_eq!(operations.contains(&checker::Function::Delete), deletes, "{name}");
         assert_eq!(suite.faults.iter().all(|it| it.kind() != "scenario"), deletes, "{name}");
@@ -137,8 +138,9 @@ fn without_a_leader_an_exploration_opens_with_random_faults_and_deletes() {
 #[test]
 fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     let space = of("etcd");
-    let draw =
-        |recipe| space.draw(no_generator, &mut Choices::following(Seed(1).stream("test"), recipe));
+    let draw = |recipe| {
+        space.draw(no_generator, &mut Choices::from_recipe(Seed(1).stream("test"), recipe))
+    };
     let plans = InitialRuns::for_space(&space).recipes.into_iter().map(draw).collect_vec();
     assert_eq!(plans[0].faults[0].act.to_string(), "deposed-leader");
     assert_eq!(plans[0].clients.iter().filter(|it| it.nodes.len() == 1).count(), 28);

@@ -75,7 +75,7 @@ pub(crate) struct ReplayArguments {
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     // With `--snapshot`, the findings of the replay are compared with those saved in that file.
     let origin =
-        if arguments.exact.exact { FindingsOrigin::Recorded } else { FindingsOrigin::Live };
+        if arguments.exact.exact { FindingsOrigin::SavedHistory } else { FindingsOrigin::NewRun };
     let work = arguments.snapshot.with_comparison(origin, |reporter| {
         let recorded =
             RecordedRun::open(&arguments.plan, UnpackLocation::KeepUnder(&arguments.runs))?;

@@ -96,7 +96,7 @@ fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun 
     let size_and_mtime = files.0.get(PLAN).copied().flatten();
     let mut run = ListedRun::unfinished(name);
     let suite_name = plan["suite"]["suite"].as_str();
-    run.suite = suite_name.unwrap_or_default().to_owned();
+    suite_name.unwrap_or_default().clone_into(&mut run.suite);
     run.seed = plan["seed"].as_u64();
     run.started = size_and_mtime.and_then(|(_, time)| time.try_into().ok());
     run.notes.push("still running, or it failed or was killed".to_owned());

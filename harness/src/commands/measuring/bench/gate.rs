@@ -84,7 +84,7 @@ impl GateArguments {
     }
 
     /// Returns the gaps that are known before the first round. `stored` are the rounds of a stored baseline.
-    fn known_gaps(&self, benchmark: &Benchmark, stored: &[BenchRound]) -> Vec<Undecided> {
+    fn gaps_before_running(&self, benchmark: &Benchmark, stored: &[BenchRound]) -> Vec<Undecided> {
         let rates = benchmark.rates.iter().map(|pace| Step::name_of(pace.rate()));
         let planned = RunConditions::planned(&benchmark.description(), Some(describe_machine()))
             .with_rates(rates);
@@ -105,7 +105,7 @@ pub(super) fn run(
     options.check(benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
     let stored = options.baseline.as_deref().filter(|path| path.is_dir()).map(read_stored);
     let stored = stored.transpose().map_err(Failure::usage)?.unwrap_or_default();
-    ensure_gaps_waived(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
+    ensure_gaps_waived(options.gaps_before_running(benchmark, &stored), &benchmark.suite.waive)?;
     let dir = reporter.create_output_dir(&arguments.runs.join(&prepared.info.suite))?;
     let schedule = plan_rounds(arguments, &prepared, !stored.is_empty(), dir.clone())?;
     // Save the result as interrupted first, so that an aborted command never leaves what looks like a valid baseline.

@@ -37,7 +37,9 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
         arguments.validate().map_err(Failure::usage)?;
         let Some(snapshot_dir) = arguments.snapshot.directory() else {
             let check = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
-            return arguments.snapshot.with_comparison(FindingsOrigin::Recorded, check)(reporter);
+            return arguments.snapshot.with_comparison(FindingsOrigin::SavedHistory, check)(
+                reporter,
+            );
         };
         snapshot_dir.check_all(
             histories,

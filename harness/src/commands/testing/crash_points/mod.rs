@@ -200,7 +200,7 @@ impl CrashPointsArguments {
 
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
     let work = |reporter: &mut Reporter| test(arguments, reporter);
-    let work_and_compare = arguments.snapshot.with_comparison(FindingsOrigin::Live, work);
+    let work_and_compare = arguments.snapshot.with_comparison(FindingsOrigin::NewRun, work);
     arguments.result.with_reporter("crash-points", work_and_compare)
 }
 

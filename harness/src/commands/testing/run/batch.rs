@@ -83,8 +83,9 @@ pub(super) fn run(
     let reports_unused = batch_args.execution.seeds.is_some() && shard.has_run(/* index */ 0);
     let Some(snapshots) = snapshots.filter(|_| reports_unused) else { return Ok(()) };
     for suite in suites {
-        let cases = snapshots.unused_snapshot_cases(suite, seeds.iter())?;
-        cases.into_iter().for_each(|case| reporter.add(case));
+        for case in snapshots.unused_snapshot_cases(suite, seeds.iter())? {
+            reporter.add(case);
+        }
     }
     Ok(())
 }

@@ -67,7 +67,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
                 }
                 _ => bail_usage!("for a batch, give --snapshot a directory, such as snapshots/"),
             };
-            result.with_reporter("run", snapshot.with_comparison(FindingsOrigin::Live, work))
+            result.with_reporter("run", snapshot.with_comparison(FindingsOrigin::NewRun, work))
         }
         [source] if is_plain_run && !snapshot.is_given() && options.plan_only => {
             print_plan(source, options).inspect_err(github::publish_failure)

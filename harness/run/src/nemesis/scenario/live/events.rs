@@ -38,7 +38,7 @@ impl LiveScenario {
         }
         let state = match trigger {
             Trigger::Leader => {
-                let leader = &self.round.bindings.order[0]; // `order` lists the nodes, leader first.
+                let leader = &self.round.bindings.ranked_nodes[0]; // `order` lists the nodes, leader first.
                 call.answer = leader_answer(leader);
                 return Ok(CallState::Done);
             }

@@ -85,7 +85,7 @@ impl LiveScenario {
                 let reason = format!("{} is still in progress", call.answer.text);
                 return Ok(CallState::Waiting(reason));
             }
-            if let Some(evidence) = cx.scheduler.ineffective.get(fault) {
+            if let Some(evidence) = cx.scheduler.ineffective_fault_evidence.get(fault) {
                 bail!(Failed(format!("{} had no effect: {}", call.answer.text, json!(evidence))));
             }
         }
@@ -119,7 +119,7 @@ impl LiveScenario {
         if let CallState::Done = state {
             for (index, fault) in healed_faults.iter().enumerate() {
                 call.answer.json["faults"][index]["took_effect"] =
-                    json!(!cx.scheduler.ineffective.contains_key(fault));
+                    json!(!cx.scheduler.ineffective_fault_evidence.contains_key(fault));
             }
             if !healed_faults.is_empty() && cx.scheduler.recovering.is_empty() {
                 self.record_await_step(Trigger::Recovery, call.arrived_at);
