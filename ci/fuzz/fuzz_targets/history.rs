@@ -1,7 +1,7 @@
 //! A history of any bytes is refused, or is checked and rendered without a panic.
 #![no_main]
 
-use checker::{History, Options, Order, Terms, check_all, for_history};
+use checker::{CheckSettings, History, Options, Order, check_all, for_history};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|input: &[u8]| {
@@ -10,8 +10,8 @@ fuzz_target!(|input: &[u8]| {
     let Ok(history) = History::read(input, &Options { order, ..Options::default() }) else {
         return;
     };
-    let terms = Terms { is_initial_unknown: true, ..Terms::default() };
-    let findings = check_all(&history, &for_history(&history, &terms));
+    let settings = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
+    let findings = check_all(&history, &for_history(&history, &settings));
     let faults = history.faults();
     let mut output = results::findings_text(&findings, &faults, results::Style::PLAIN);
     let anomalies = findings.iter().flat_map(|finding| &finding.anomalies);
