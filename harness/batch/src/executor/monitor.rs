@@ -1,5 +1,5 @@
-//! Lets `schism crash-points`, which tests the disk states that a crash could leave, stop when the [`Executor`] (the
-//! runner of batches) is interrupted or out of time, and show its progress in the status line.
+//! `schism crash-points` tests the disk states that a crash could leave. Its search asks a `Monitor` whether to stop,
+//! and reports its progress there. The [`Executor`], which runs batches, stops it on an interrupt or at the time limit.
 
 use crash::Monitor;
 use results::printable;
@@ -17,6 +17,6 @@ impl Monitor for Executor {
     }
 
     fn print_note(&self, text: &str) {
-        status_line::print_above(&printable::for_log(text, false));
+        status_line::print_above(&printable::for_log(text, /* keeps_colours */ false));
     }
 }

@@ -31,16 +31,17 @@ pub(crate) async fn await_responsive_nodes(
     supervisor.replace_corrupted_disks().await?;
     let history = run.recorder.read_history()?;
     let mut poller = ReadinessPoller { run, supervisor, timer, generators };
-    // A scripted run may send only the operations that its script lists, so it is always polled with reads.
+    // A plan's script lists the only operations that the run may record. Such a run is always polled with reads.
     let (driver, is_scripted) = (OperationKind::Driver, !run.plan.script.is_empty());
     for (index, workload) in run.clients.workloads.iter().enumerate() {
         let workload_history = WorkloadHistory::new(&**workload, &history);
+        // A *drain* empties a queue or log at the end of a run.
         let has_final_drain = !first_drain_operations(&**workload, &history).is_empty();
         let runs_drivers = !is_scripted && workload_history.kinds().contains(&driver);
         if runs_drivers && !workload_history.succeeded_after_faults(&driver) {
             poller.await_success(index, &driver).await?;
         } else if !is_scripted && has_final_drain && workload_history.serving_nodes().is_empty() {
-            // Poll a queue with enqueues. A timed-out dequeue may take a message, which would hide a real loss.
+            // Poll with enqueues (updates). A timed-out dequeue may take a message, which would hide a real loss.
             poller.await_success(index, &OperationKind::Update).await?;
         } else {
             poller.await_reads(&**workload, &workload_history, &history).await?;
@@ -64,12 +65,12 @@ impl ReadinessPoller<'_, '_> {
         let connector = self.run.clients.connector(&*self.run.clients.workloads[index]);
         let mut client = ProbeClient::new(self.run, self.timer, connector);
         client.is_recording = true;
-        let (used_nodes, unused_nodes) =
+        let (client_nodes, other_nodes) =
             self.supervisor.members_by_placement(&self.run.plan.suite.workloads[index]);
         let has_leader = self.run.plan.suite.cluster.supports(Capability::Leader);
         let mut retries = self.timer.retries(self.supervisor);
         // The leader may have moved to a node that the workload's clients do not use.
-        let nodes = used_nodes.iter().chain(unused_nodes.iter().filter(|_| has_leader));
+        let nodes = client_nodes.iter().chain(other_nodes.iter().filter(|_| has_leader));
         for node @ (name, _) in nodes.cycle() {
             let Some(invocation) = sampler.next_of_kind(kind) else { break };
             let completion =
@@ -109,13 +110,14 @@ impl ReadinessPoller<'_, '_> {
         if let Some(read) = reads.first_mut() {
             let local_read = [read.clone()];
             let nodes = [answering, silent.clone()].concat();
-            if self.await_any_answer(workload, &nodes, &local_read).await? {
+            let supports_local_reads = self.await_any_answer(workload, &nodes, &local_read).await?;
+            if supports_local_reads {
                 for node in silent.into_iter().filter(|_| needs_all) {
                     self.await_any_answer(workload, &[node], &local_read).await?;
                 }
                 return Ok(());
             }
-            // The client cannot read a node's own copy, so fall back to an ordinary read of the same key.
+            // The client cannot read a node's own copy, so make the operation's function (`f`) an ordinary read.
             read.f = Function::Read;
         }
         if serving.is_empty() {

@@ -23,8 +23,8 @@ use serde_json::Value;
 
 /// The maximum number of runs of one crash state. It is run again only if its verdict is unknown.
 const ATTEMPTS: usize = 3;
-/// The table's label for the first run, which counts the operations and crashes the node after the last one.
-const FINAL_CRASH_ROW: &str = "(the end)";
+/// The first run counts the operations, and crashes the node after the last one. This label stands in for its shape.
+const FINAL_CRASH_SHAPE: &str = "(the end)";
 
 /// The options for trying all crash points of a plan.
 pub struct CrashPointEnumeration {
@@ -45,6 +45,7 @@ pub struct CrashTrial {
     pub fault: FaultWindow,
     /// The result of the run.
     pub outcome: RunOutcome,
+    /// Descriptions of what the verdicts of this point's runs do not cover.
     not_checked: Vec<String>,
     /// The failures that the suite lists as known bugs, which do not fail the test, over all runs of this point.
     known_failures: Option<KnownOutcome>,
@@ -65,11 +66,12 @@ impl CrashPointEnumeration {
     /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
     pub fn execute(&self, plan: &Plan, results: &mut LiveCrashResults) -> Result<()> {
         let start = Instant::now();
-        let first = self.try_point(plan, 1, None)?;
+        let first = self.try_point(plan, /* number */ 1, /* point */ None)?;
         let (evidence, verdict) =
             (first.fault.evidence.clone(), first.outcome.verdict_ignoring_known());
         *results.operation_counts.entry(first.shape.clone()).or_default() += 1;
         results.trials.push(first);
+        // Under this key, the fault has recorded how many operations of each shape the node made.
         let counts = evidence.get(CrashPointAct::OPERATIONS).cloned().unwrap_or_default();
         let counts: BTreeMap<String, u64> = serde_json::from_value(counts).unwrap_or_default();
         let mut points = Vec::new();
@@ -109,7 +111,7 @@ impl CrashPointEnumeration {
         number: u64,
         point: Option<(u64, &str)>,
     ) -> Result<CrashTrial> {
-        let mut trial = self.try_state(plan, number, point, 0)?;
+        let mut trial = self.try_state(plan, number, point, /* state */ 0)?;
         let state_count = trial.fault.evidence.get(CrashPointAct::STATES).and_then(Value::as_u64);
         while trial.outcome.verdict_ignoring_known() == Verdict::Valid
             && Some(trial.states_tried as u64) < state_count
@@ -168,7 +170,7 @@ impl CrashPointEnumeration {
             let _ = std::fs::remove_dir_all(&directory);
         }
         Ok(CrashTrial {
-            shape: shape.unwrap_or(FINAL_CRASH_ROW).to_owned(),
+            shape: shape.unwrap_or(FINAL_CRASH_SHAPE).to_owned(),
             fault,
             known_failures: outcome.known_failures.clone(),
             outcome,
@@ -217,7 +219,7 @@ impl LiveCrashResults {
         let header = ["crash before", "valid", "invalid", "unknown", "not reached", "not tried"];
         let mut rows = vec![header.map(str::to_owned).to_vec()];
         for (shape, &seen) in &self.operation_counts {
-            let mut counts = [0, 0, 0, 0, seen];
+            let mut counts = [0, 0, 0, 0, seen]; // In the order of `header`. All points begin as not tried.
             for trial in self.trials.iter().filter(|it| it.shape == *shape) {
                 let is_known =
                     trial.known_failures.as_ref().is_some_and(|it| it.occurred().next().is_some());

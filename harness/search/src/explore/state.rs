@@ -31,9 +31,10 @@ pub struct ExplorationState {
     pub(super) space: SearchSpace,
     #[serde(flatten)]
     pub(super) numbers: RunNumbers, // The run numbers that are already used.
-    /// The random choices of runs that reached a *coverage mark*, such as a log line. Includes the runs of `base`.
+    /// The random choices of runs that reached a *coverage mark*: a sign, such as a log line, that a node executed
+    /// certain code. Includes the runs of `base`.
     pub(super) corpus: Corpus,
-    /// One ID for each invocation of `schism explore` that `results` covers, so that a merge counts no run twice.
+    /// One ID for each call of the command `schism explore` that `results` covers, so that a merge counts no run twice.
     #[serde(default)]
     pub(super) calls: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -64,6 +65,7 @@ impl ExplorationState {
     pub fn load(home: &Path, generate: SuiteGenerator) -> Result<ExplorationState> {
         let mut state = ExplorationState::read(home)?;
         state.space.validate(generate)?;
+        // Files of earlier releases do not say how each bug showed in its first run, so recompute that.
         migration::add_first_run_symptoms(&mut state.results.bugs, home);
         Ok(state)
     }
@@ -88,12 +90,14 @@ impl ExplorationState {
         serde_json::from_value(state).with_context(|| format!("{} is corrupted", file.display()))
     }
 
-    /// Forgets incomplete runs and failed replays of earlier invocations, because their cause may have been fixed.
+    /// Forgets the errors of earlier invocations, because their cause may have been fixed. These are runs that did not
+    /// complete (`undecided` lists them with `ERROR_PREFIX`), and attempts to replay a bug that ended in an error.
     pub(super) fn forget_errors(&mut self) {
         self.results.errors = 0;
         self.results.undecided.retain(|run| !run.directory.contains(ERROR_PREFIX));
+        // `replays` counts how often a bug came back. `smallest` has the result of shrinking it, or else the error.
         for bug in self.results.bugs.iter_mut().filter(|bug| bug.replays.is_none()) {
-            bug.smallest = None; // It held the reason why the replay failed.
+            bug.smallest = None;
         }
     }
 

@@ -26,14 +26,14 @@ impl fmt::Display for ReproRate {
 }
 
 impl Shrinker<'_> {
-    /// Calls `reproduces_at_least` for a majority of the runs, or for all of them if `requires_all_runs` is set.
+    /// Whether most runs of `plan` show the anomaly, or all if `requires_all_runs` is set. See `reproduces_at_least`.
     pub(super) fn reproduces(&mut self, plan: &Plan) -> Option<bool> {
         let runs = self.options.runs_per_candidate;
         self.reproduces_at_least(plan, if self.requires_all_runs { runs } else { runs / 2 + 1 })
     }
 
-    /// Calls `measure`, and saves `plan` as the result if it reproduces. It is not saved if an earlier stage of the
-    /// search (`halve_faults`) has found a plan with at most half as many faults.
+    /// Like `run_candidate`, but also saves `plan` as the result if it reproduces the anomaly. It is not saved if an
+    /// earlier stage of the search has found a much smaller plan, one with at most half as many faults.
     pub(super) fn reproduces_at_least(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
         let is_reproduced = self.measure(plan, needed)?;
         if is_reproduced && self.halved_if_better(&plan.faults).is_none() {
@@ -43,12 +43,13 @@ impl Shrinker<'_> {
     }
 
     /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` after the deadline or an error.
+    /// Adds `plan` to `tried`, with its *hits*: the number of runs that showed the anomaly.
     pub(super) fn measure(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
         if self.harness_error.is_some() || Instant::now() >= self.options.deadline {
             return None;
         }
         if configuration::sequence(&plan.suite, &plan.faults).is_err() {
-            // The nodes would refuse one of this plan's configuration changes, because an earlier one was removed.
+            // The plan's configuration changes no longer form a valid sequence, because shrinking removed one of them.
             return Some(false);
         }
         let (number, runs) = (self.tried.len() + 1, self.options.runs_per_candidate);
@@ -70,7 +71,7 @@ impl Shrinker<'_> {
     }
 
     /// Returns the candidate that showed the anomaly most often, if any did. Ties go to the earlier, smaller candidate.
-    /// The original plan is returned only if no other showed it.
+    /// The original plan, `self.plan`, is returned only if no other showed it.
     pub(super) fn most_reproducible_plan(&self) -> Option<Plan> {
         let tried = self.tried.iter().rev().filter(|(_, hits)| *hits > 0);
         tried.max_by_key(|(plan, hits)| (*plan != self.plan, *hits)).map(|(plan, _)| plan.clone())
@@ -102,7 +103,7 @@ pub fn is_shrunk_plan(path: &Path) -> bool {
     text.lines().next().is_some_and(|line| line.starts_with('#') && line.contains(RESULT_MARK))
 }
 
-/// Whether two plans are equal, ignoring the suite entries from which their faults were generated.
+/// Whether two plans are equal, ignoring the suite entries that generated their faults. `with_faults` clears those.
 fn is_equivalent(one: &Plan, other: &Plan) -> bool {
     with_faults(one.clone(), &one.faults) == with_faults(other.clone(), &other.faults)
 }

@@ -28,7 +28,8 @@ pub(super) fn is_target(source: &str) -> bool {
     registry::target_names().iter().any(|name| name == source)
 }
 
-/// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload.
+/// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload. `values` are
+/// the suite's variables, from `--set`.
 pub(super) fn load_suite(sources: &[String], values: &VariableValues) -> Result<Suite> {
     let mut suite = match sources {
         [source] if source != BUNDLED && !is_target(source) => file_suite(source, values)?,
@@ -65,10 +66,12 @@ fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> 
     Ok(Suite::parse_with_optional_workloads(name, &text, values)?)
 }
 
-/// Returns a suite for one target, with the node count, timeouts and workloads of its first embedded suite.
+/// Returns a suite for one target. A built-in YAML target takes its node count, timeouts and workloads from the first
+/// of its example suites, which are embedded in the program. Any other target gets three nodes and no workload.
 fn target_suite(name: &str) -> Result<Suite> {
     let embedded = TARGET_SUITES.iter().find(|suite| suite.name.starts_with(name));
-    let Some(embedded) = embedded.filter(|_| registry::find_ready_made(name).is_some()) else {
+    let is_built_in_yaml = registry::find_ready_made(name).is_some();
+    let Some(embedded) = embedded.filter(|_| is_built_in_yaml) else {
         return parse(name, &format!("suite: {name}\ncluster: {{ nodes: 3, target: {name} }}"));
     };
     let mut suite = parse(name, embedded.text)?;
@@ -101,6 +104,7 @@ fn combined_suite(names: &[String]) -> Result<Suite> {
             0 => name.clone(),
             earlier => format!("{name}-{}", earlier + 1),
         };
+        // `like` copies the target's settings. With an empty `depends-on`, the role waits for no other role to start.
         roles.push(json!({ "name": role, "nodes": nodes, "like": name, "depends-on": {} }));
     }
     let count = suite.cluster.nodes;

@@ -24,6 +24,7 @@ pub(crate) fn compare_replies<'v>(
     reads: impl Iterator<Item = (Invocation, Vec<&'v Value>)>,
 ) -> Comparison {
     // Splits a reply into one part per object, such as a list. A part's `rest` is its value without the effects.
+    // If the workload cannot split its replies, `opaque` treats each whole reply as one effect.
     let split = LazyCell::new(|| {
         let split = workload.final_reads().and_then(|reads| reads.split_replies(history));
         split.unwrap_or_else(ReplyPart::opaque)
@@ -49,7 +50,8 @@ pub(crate) fn compare_replies<'v>(
             let group_size = if parts.iter().all(|part| part.is_itemized) { 1 } else { usize::MAX };
             comparison.spreading.extend(effects.chunks(group_size).map(<[_]>::to_vec));
         }
-        comparison.is_unexplained |= comparison.spreading.len() == groups_before;
+        let no_effect_differs = comparison.spreading.len() == groups_before;
+        comparison.is_unexplained |= no_effect_differs;
     }
     comparison
 }
@@ -65,7 +67,8 @@ fn hash(text: &str) -> String {
 }
 
 /// Returns the time by which the nodes must agree, or `None` if they already do or a difference is unexplained.
-/// `rounds` are the repetitions of the reads. An effect may spread for `phases.quiesce` after a round first shows it.
+/// `rounds` are the repetitions of the reads. An effect may spread for `phases.quiesce` after its *sighting*, the end
+/// of the first round that shows it. A round is *late* if it began after the replicas were first due to agree.
 pub(super) fn propagation_deadline(
     cx: &RuleContext<'_>,
     workload: &CheckedWorkload,
@@ -75,7 +78,7 @@ pub(super) fn propagation_deadline(
     let comparison =
         last.comparison.as_ref().filter(|it| it.differing.is_some() && !it.is_unexplained)?;
     let mut deadlines = BTreeMap::new();
-    let mut late_changes = 0;
+    let mut late_sightings = 0;
     for RoundAnswers { round, ended, comparison, .. } in rounds {
         let effects_before = deadlines.len();
         for effect in comparison.iter().flat_map(|result| result.spreading.iter().flatten()) {
@@ -83,13 +86,14 @@ pub(super) fn propagation_deadline(
                 .entry(effect)
                 .or_insert_with(|| last.round.deadline_after_sighting(round, *ended));
         }
-        late_changes += usize::from(round.is_past_deadline() && deadlines.len() > effects_before);
+        late_sightings += usize::from(round.is_past_deadline() && deadlines.len() > effects_before);
     }
     // If replies cannot be parsed, every new value looks like an effect, and the deadline could move forever. A real
     // update changes each node only once. So if more late rounds than that show a new effect, stop waiting.
     let updates =
         WorkloadHistory::new(&*workload.workload, cx.history).count_indeterminate_updates();
-    let is_plausible = updates > 0 && late_changes <= updates * cx.cluster_state.members.len();
+    let is_plausible = updates > 0 && late_sightings <= updates * cx.cluster_state.members.len();
     let groups = comparison.spreading.iter().filter(|_| is_plausible);
+    // Each group has the deadline of its newest effect, and the group that is due first decides.
     groups.filter_map(|effects| effects.iter().map(|effect| deadlines[effect]).max()).min()
 }

@@ -6,7 +6,7 @@ use std::io::BufReader;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use checker::certificate::{self, Certificate, Claim, Kind, OfKey};
+use checker::certificate::{self, Certificate, Claim, Kind, OfKey}; // `OfKey` is one key's claim.
 use checker::model::FailedCas;
 use checker::{
     Anomaly, CheckSettings, Finding, History, Property, Reason, Ruling, Undecided, Verdict,
@@ -17,14 +17,15 @@ use super::selection::{SelectedFindings, checks_property};
 use crate::options::RecordedRun;
 use crate::output::print_error;
 
+/// Fails if writing to `path` would overwrite an input of this command, or a file that is not a certificate.
 pub(super) fn ensure_safe_to_write(guard: &OutputGuard, path: &Path) -> Result<()> {
     let parse = |file| serde_json::from_reader::<_, Certificate>(BufReader::new(file));
     let is_certificate = || File::open(path).is_ok_and(|file| parse(file).is_ok());
     guard.check_overwrite("--certificate", path, "a certificate", is_certificate)
 }
 
-/// Writes a certificate for `property` to `path`. `findings` are the results of the checkers. If they say valid but the
-/// certificate cannot prove that, returns an extra finding that makes the verdict unknown.
+/// Writes a certificate for `property` to `path`. `findings` are the checkers' results. If their overall verdict (the
+/// `Ruling`) is valid but the certificate cannot prove it, returns an extra finding that makes the verdict unknown.
 pub(super) fn issue(
     history: &History,
     property: Property,
@@ -38,12 +39,14 @@ pub(super) fn issue(
     );
     let certificate = property.certificate(history, settings);
     let certificate = certificate.context("no certificate exists for this property")?;
-    // The history may imply a second checker for `property`. For example, an etcd history implies a model of etcd.
-    let implied = checker::selection::implied_checker(history, property, settings)
+    // Some histories need a second checker for `property`, whose violations count too. For example, an etcd history is
+    // also checked against a model of etcd.
+    let second_checker = checker::selection::implied_checker(history, property, settings)
         .map(|checker| checker.name());
     let mut violations = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
-    let is_violated = violations
-        .any(|finding| checks_property(finding, property) || implied == Some(&finding.checker));
+    let is_violated = violations.any(|finding| {
+        checks_property(finding, property) || second_checker == Some(&finding.checker)
+    });
     ensure!(
         !is_violated
             || certificate.keys.iter().any(|key| !matches!(key.claim, Claim::Valid { .. })),
@@ -97,9 +100,11 @@ pub(super) fn verify(
     assert_eq!(proof.verdict(), verdict, "a verified certificate has the verdict of its claims");
     let mut findings = vec![proof];
     // In the model `RegisterObserved`, a failed compare-and-set counts as a read of some other value.
-    let observes = certificate.keys.iter().any(|key| key.model == Some(Kind::RegisterObserved));
-    let failed_cas = if observes { FailedCas::ObservedDifference } else { FailedCas::DidNotHappen };
-    // A proof says little if all reads or updates failed, or if it ignores their results, so report these cases too.
+    let cas_reads = certificate.keys.iter().any(|key| key.model == Some(Kind::RegisterObserved));
+    let failed_cas =
+        if cas_reads { FailedCas::ObservedDifference } else { FailedCas::DidNotHappen };
+    // A proof says little if all reads or all updates failed (`inactivity`), or if updates returned values that the
+    // property ignores (`unchecked_results`). Report these cases too.
     findings.extend(checker::selection::inactivity(history, &[property], failed_cas));
     findings.extend(checker::selection::unchecked_results(history, &[property]));
     Ok(SelectedFindings { findings, ..SelectedFindings::default() })
