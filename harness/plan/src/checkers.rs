@@ -21,7 +21,7 @@ pub fn applicable_checkers(
     for entry in &suite.workloads {
         let keyspace = entry.workload.keyspace();
         if without_local_reads.iter().any(|name| name == keyspace) {
-            let mut applicable = entry.workload.checkers(1, budget);
+            let mut applicable = entry.workload.checkers(/* replicas */ 1, budget);
             applicable.retain(|checker| checker.needs().replicas != ReplicaReads::AllLocal);
             checkers.extend(applicable);
         } else {
@@ -29,7 +29,8 @@ pub fn applicable_checkers(
         }
     }
     checkers.push(Box::new(checker::Crashes));
-    // `Assertions` reports failures that servers log. It applies to external servers, and to any with `fail-on-log`.
+    // `Assertions` reports failures that servers log. It applies to external servers (those that need a sandbox), and
+    // to any server for which the suite sets `fail-on-log`, the patterns of log lines that fail a run.
     if target.info.needs_sandbox || !suite.cluster.target_overrides().fail_on_log.is_empty() {
         checkers.push(Box::<checker::Assertions>::default());
     }

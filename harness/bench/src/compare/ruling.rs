@@ -32,9 +32,11 @@ impl Comparison {
         are_paired: bool,
     ) -> Comparison {
         let mut comparison = Comparison::with_alpha(before, after, are_paired, ALPHA);
+        // The *conditions* of a run are what must be equal for a fair comparison, such as its load and machine.
         let [old, new] = [before, after].map(ComparisonSide::conditions);
         let mut gaps = conditions::gaps(&old, &new, are_paired);
-        // Percentiles omit failed requests, so error rates are compared too. Every result returned here is a gap.
+        // Percentiles omit failed requests, so error rates are compared too. A large rise comes back as a failed
+        // check (`Ok`), and a smaller one as a gap (`Err`). Here both become gaps.
         let error_checks = conditions::check_error_rates(&old, &new);
         gaps.extend(error_checks.into_iter().map(|result| match result {
             Ok(check) => Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
@@ -74,8 +76,9 @@ impl Comparison {
         let gaps = undecided.chain(self.describe_uncompared().map(Gap::scope)).collect_vec();
         let unwaived_gaps = Ruling::of(/* is_violated */ false, gaps.clone(), waivers).undecided;
         let is_slower = self.is_slower() && !conditions::are_incomparable(&unwaived_gaps);
-        let is_violated = is_slower
-            || self.properties.iter().any(|property| property.change == Difference::Worse);
+        let is_less_correct =
+            self.properties.iter().any(|property| property.change == Difference::Worse);
+        let is_violated = is_slower || is_less_correct;
         let mut ruling = Ruling::of(is_violated, gaps, waivers);
         ruling.waived.extend(self.waived.iter().cloned());
         ruling
@@ -93,7 +96,7 @@ impl Comparison {
         self.metrics.iter().any(|metric| metric.ratio.is_none())
     }
 
-    /// Returns one gap for the properties and one for the metrics that look worse, but not significantly so.
+    /// Returns one gap for the correctness properties and one for the metrics that look worse, but not significantly.
     fn inconclusive_gaps(&self) -> impl Iterator<Item = Undecided> {
         let properties =
             self.properties.iter().filter(|property| property.change == Difference::Unclear);

@@ -72,8 +72,8 @@ pub struct BenchSession {
 struct LoadState {
     generator: Generator,
     operations: Operations,
-    nodes: Vec<NodeShare>,
-    faults: Option<UnboundedReceiver<FaultEvent>>,
+    nodes: Vec<NodeShare>, // Each node's counts of connections and successful operations.
+    faults: Option<UnboundedReceiver<FaultEvent>>, // Tells the generator when faults begin and end.
 }
 
 impl BenchSession {
@@ -94,9 +94,9 @@ impl BenchSession {
         };
         let clients = run::await_available(plan, &mut cluster).await?;
         let members = plan.suite.member_names().into_iter();
-        let nodes = members.filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)));
+        let addresses = members.filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)));
         let avoids_replicas = self.benchmark.client_protocol.needs_primary();
-        let servers = Servers { nodes: nodes.collect(), avoids_replicas };
+        let servers = Servers { nodes: addresses.collect(), avoids_replicas };
         if let Some(journal) = &journal {
             let run = FaultRun { plan, directory, journal, clients: &clients };
             return Box::pin(run.measure(cluster, self, servers)).await;
@@ -111,9 +111,9 @@ impl BenchSession {
             }
         }
         let mut crashes = cluster.take_crashes()?;
-        cluster.stop_with_assertions().await?;
+        cluster.stop_with_assertions().await?; // It returns the servers' own assertions, which are not needed here.
         crashes.extend(cluster.take_crashes()?);
-        outcome.extend(cluster.take_unclean_shutdowns().into_iter().map(Err));
+        outcome.extend(cluster.take_unclean_shutdowns().into_iter().map(Err)); // Each `Err` is added as a gap.
         let mut fail = |summary| outcome.checks.push(Check::failed(summary));
         for crash in crashes {
             fail(format!("Node {} exited unexpectedly: {}.", crash.node, crash.status));

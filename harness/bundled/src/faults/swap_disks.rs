@@ -39,13 +39,13 @@ impl Fault for SwapDisks {
         evidence: "whether each node started on the other's data, or the error with which it \
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
-        requires: &[DISK_IDENTITY],
+        requires: &[DISK_IDENTITY], // The target's data directories must name the node that owns them.
         node_selection: NodeSelection::FaultDecides(
             "has no effect, because exactly two nodes swap their disks",
         ),
         nodes_help: "Two of these, or a single one and any other; default: any two.",
         tags: &[FaultTag::ReservesNodes, FaultTag::NeedsOneMachine, FaultTag::AssumesFixedMembers],
-        explore_presets: &[("swapped disks", 1, "at: 1s, lasting: 500ms")],
+        explore_presets: &[("swapped disks", /* weight */ 1, "at: 1s, lasting: 500ms")],
     };
 
     fn validate(_: &SwapSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
@@ -63,6 +63,7 @@ impl Fault for SwapDisks {
         nodes.retain(|node| !pair.contains(node));
         pair.extend(CommonOptions { nodes, ..spec.common() }.choose_nodes(cx, rng));
         pair.sort_unstable();
+        // The *window* is the period that the suite schedules for this fault. The swap lasts for all of it.
         if pair.len() == 2 { vec![cx.for_whole_window(pair)] } else { Vec::new() }
     }
 
@@ -83,8 +84,8 @@ impl Nemesis for SwapDisks {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         // A node that is still starting may not have written its name to its disk yet. After a swap, the other node
         // would write its own name there, and the rightful owner could never start on that disk again.
-        if let Some(node) = cx.cluster.wait_for_starts(&self.nodes).await? {
-            cx.evidence.note("not swapped", format!("{node} did not answer"));
+        if let Some(slow_node) = cx.cluster.wait_for_starts(&self.nodes).await? {
+            cx.evidence.note("not swapped", format!("{slow_node} did not answer"));
             return Ok(());
         }
         let exits = cx.cluster.stop_gracefully(&self.nodes).await?;
@@ -108,7 +109,7 @@ impl Nemesis for SwapDisks {
     /// Swaps the disks back only if a node refused to start. If both nodes run, an operator would not notice.
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_refused {
-            return Ok(Healed::Over);
+            return Ok(Healed::Over); // The fault has ended, and there is no restart to wait for.
         }
         cx.cluster.stop_gracefully(&self.nodes).await?;
         self.swap(&mut cx)?;

@@ -12,13 +12,13 @@ use super::{Instance, ProcessCommand};
 
 impl Instance {
     /// Gives the node's next process a new file for its SDK's output. Does nothing for a node without a container.
-    /// A container either has its own image, or runs on this machine's file system.
+    /// A container with its own image writes to a directory shared with the harness. Others use the node's directory.
     pub(super) fn redirect_assertions(&mut self) -> Result<()> {
         if self.assertions.is_none() && self.has_image() {
-            let shared = shared_directory(&self.directory);
-            // A test command can ask for a period without faults by calling an executable. `program` creates that file.
-            QuietRequests::below(&shared).program()?;
-            self.assertions = Some(AssertionLog::watch_container(&shared, &self.directory)?);
+            let shared_dir = shared_directory(&self.directory);
+            // Create the executable that a test command calls to request a *quiet* period, which has no faults.
+            QuietRequests::below(&shared_dir).program()?;
+            self.assertions = Some(AssertionLog::watch_container(&shared_dir, &self.directory)?);
         } else if self.assertions.is_none() && self.start_options.container.is_some() {
             self.assertions = Some(AssertionLog::watch(&self.directory)?);
         }

@@ -81,9 +81,9 @@ pub(super) enum ProcessCommand {
     PowerOff,
     /// Sends the stop signal, and SIGKILL after a timeout. Returns a [`StopResult`].
     Terminate,
-    /// Sends SIGSTOP. Returns the thread states, or `None` if the process has exited.
+    /// Sends SIGSTOP. Returns each thread's state in `/proc` as evidence, or `None` if the process has exited.
     Pause,
-    /// Sends SIGCONT. Returns the thread states, or `None` if the process has exited.
+    /// Sends SIGCONT. Returns each thread's state in `/proc` as evidence, or `None` if the process has exited.
     Resume,
     /// Stalls TCP connections for the duration, and resets them. Returns `ResetEvidence`, or `None` after an exit.
     Reset(Connections, Duration),
@@ -105,13 +105,13 @@ impl Instance {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
             self.populate_new_disk()?;
             self.power_on()?; // Lets packets through again after a power loss.
-            self.footprint.watch_start();
+            self.footprint.watch_start(); // Watches whether this start reads back the files written earlier.
             let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.directory.join(LOG));
             let container_start = self.rootfs.as_ref().map(|it| it.contain(&self.start_options));
             let container_start = container_start.transpose()?;
             let start = container_start.as_ref().unwrap_or(&self.start_options);
-            // A spawner starts processes on our behalf. The simulated disk intercepts sync(2) and syncfs(2) only in
-            // processes that its own spawner has started, so prefer that one.
+            // A *spawner* is a thread from which processes are started. The simulated disk intercepts sync(2) and
+            // syncfs(2) only in processes that its own spawner has started, so prefer that one to the image's.
             let spawner = self.data.mounted().map(|disk| &disk.spawner);
             let spawner = spawner.or(self.rootfs.as_ref().and_then(Rootfs::spawner));
             let process = NodeProcess::spawn_on(spawner, &self.name, start, network, &log).await?;

@@ -29,7 +29,7 @@ pub(crate) enum MachineRequest {
     Assertions,
     /// Sets the executable for the next start. `None` means the running `schism` binary.
     SetProgram(Option<String>),
-    /// Sets the command for the next start, and adds to its environment. Fails unless `program` is installed.
+    /// Sets the next start's command, and adds to its environment. Fails unless the executable `program` is installed.
     SetCommand {
         command: Vec<String>,
         environment: BTreeMap<String, String>,
@@ -56,12 +56,14 @@ pub(crate) enum MachineRequest {
     /// Lists the distinct kinds of file operation that the node has made. Returns `None` if its disk is not on FUSE.
     FileShapes,
     /// Kills the node at a file operation that matches `breakpoint`. With `cuts_power`, peers get no FIN or RST.
+    /// `fault` is the number of the fault that sets the breakpoint, and identifies it for the later removal.
     Arm { fault: u64, breakpoint: Breakpoint, cuts_power: bool },
     /// Sets whether the node pauses, instead of dying, at an injected crash. Returns whether it will pause.
     StopAtPoint(bool),
     /// Drops a killed node's connections without a FIN or RST, as a power loss does. Returns an error text or `None`.
     DiscardConnections,
-    /// Removes the breakpoint that `Arm` has set. Returns its `Trace`, or `None` if nothing was removed.
+    /// Removes the breakpoint of `fault`. With `only_if_hit`, it stays unless the node has reached it. Returns its
+    /// `Trace` (the file operations that matched it), or `None` if nothing was removed.
     Disarm { fault: u64, only_if_hit: bool },
     /// Marks all writes so far as durable, so that a simulated power loss keeps them.
     Settle,
@@ -71,8 +73,9 @@ pub(crate) enum MachineRequest {
     CopyDisk,
     /// Replaces the data with the copy from `CopyDisk`. Returns the number of files that had changed.
     RollBackDisk,
-    /// Simulates a power loss: keeps only a random part of the unsynced writes. `seed` and `stream` select the random
-    /// numbers. Returns a `LossReport` of what was lost, and a list of what the simulation could not model.
+    /// Simulates a power loss: keeps only a random part of the unsynced writes. `stream` names the sequence of
+    /// random numbers to derive from `seed`. With `append_holes`, any sector of appended data can be lost on its own.
+    /// Returns a `LossReport` of what was lost, and a list of what the simulation could not model.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
     /// Replaces the data with crash state number n: one of the disk contents that a crash during the recorded writes
     /// can leave under the file system `Model`. Returns `RestoredState`.

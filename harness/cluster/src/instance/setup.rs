@@ -41,9 +41,9 @@ pub(crate) struct NodeSetup {
 /// How clock and disk faults are injected into a server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum FaultControls {
-    /// The server injects them itself, as told by files that the harness names in `--clock` and `--disk-faults`.
+    /// The server injects them itself. Its command-line options `--clock` and `--disk-faults` name the control files.
     Options,
-    /// The server is unmodified: a clock library is preloaded into it, and its data directory is on FUSE.
+    /// They come from outside an unmodified server: a clock library is preloaded, and its data directory is on FUSE.
     Outside {
         /// The server's executable. It differs from `start.program` if a shell starts the server.
         program: PathBuf,
@@ -69,7 +69,7 @@ impl Instance {
         }
         let data = DataDirectory::create(&home)
             .with_context(|| format!("failed to create {}", disk_of(&home).display()))?;
-        // The footprint tracks the files that the server writes, so it ignores those that the harness writes.
+        // A `Footprint` records which files the server writes, so it must ignore those that the harness writes.
         let mut footprint =
             Footprint::new(home.canonicalize()?, rootfs.as_ref().map(Rootfs::overlay));
         for (file, text) in &files {
@@ -78,7 +78,7 @@ impl Instance {
         }
         let clock = setup.has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let fault_dir = has_disk_faults.then(|| home.join("disk-faults"));
-        // A power loss is a disk fault. `Silence` drops the node's packets during one, so that peers see no FIN or RST.
+        // A power loss is a disk fault. The node's packets are dropped during one, so that peers see no FIN or RST.
         let namespace = network.as_ref().filter(|_| has_disk_faults);
         let packet_blocker =
             namespace.map(|netns| Silence::prepare(netns.as_fd()).map(Arc::new)).transpose()?;

@@ -28,7 +28,8 @@ enum Stage {
     Started,
     /// The node has passed the container health check that other nodes wait for.
     Healthy,
-    /// The node has passed the target's ready check. The number is how often its `after-start` had failed until then.
+    /// The node has passed the target's ready check. Its `after-start`, a command that is retried after each start
+    /// until it succeeds, had failed this often by then. The number is the baseline for counting later failures.
     Answering(u32),
     /// For a server, `after-start` has succeeded too, or is postponed until after `setup`. For a job, it has completed.
     Ready,
@@ -50,11 +51,11 @@ impl Cluster {
     pub async fn start_nodes(&mut self) -> Result<()> {
         let plan = Arc::clone(&self.plan);
         let members = plan.suite.member_names();
-        let contexts = self.node_contexts(&members);
+        let member_contexts = self.node_contexts(&members);
         let mut launcher = Launcher::new(self)?;
         launcher.await_nodes(/* is_after_setup */ false).await?;
         let target = plan.suite.cluster.target();
-        let setup = target.setup(&plan.suite, SetupScope::Cluster, &contexts);
+        let setup = target.setup(&plan.suite, SetupScope::Cluster, &member_contexts);
         let setup_result = launcher.cluster.supervise_during(setup).await?;
         setup_result.context("`setup` failed to form a cluster")?;
         launcher.await_nodes(/* is_after_setup */ true).await?;
@@ -69,7 +70,7 @@ impl Cluster {
         for node in self.nodes.values_mut() {
             if let Some(why) = node.take_start_failure()? {
                 let error = node.start_error(&why);
-                // If this machine's disk is full, report that as the cause instead.
+                // If this machine's disk is full, report that as the cause instead. An urgent check is never skipped.
                 self.check_space(/* is_urgent */ true)?;
                 return Err(error);
             }
@@ -101,13 +102,13 @@ impl Cluster {
             if Instant::now() > deadline {
                 return Ok(Some(node.describe_timeout(timeout, &error)));
             }
-            pause_after(began).await;
+            sleep_between_checks(began).await;
         }
     }
 }
 
 /// Sleeps about as long as the last check took, so that an expensive check leaves CPU time for the servers.
-async fn pause_after(check_began: Instant) {
+async fn sleep_between_checks(check_began: Instant) {
     sleep(check_began.elapsed().clamp(CHECK_PAUSE_MIN, CHECK_PAUSE_MAX)).await;
 }
 
@@ -147,7 +148,7 @@ impl<'c> Launcher<'c> {
             if are_all_ready && self.has_reported_setup_complete()? {
                 return Ok(());
             }
-            pause_after(began).await;
+            sleep_between_checks(began).await;
         }
     }
 

@@ -1,5 +1,6 @@
 //! The harness's state for one node. It starts and stops the node's process, and decides whether an exit is a crash or
 //! the expected result of a fault. A *crash point* is a step of the node's work at which a fault has it killed.
+//! Each fault that a run injects has a *number*, which identifies it.
 
 mod control;
 mod identity;
@@ -56,7 +57,7 @@ pub struct Node {
     pub(super) shutdowns: BTreeMap<u64, Shutdown>,
     /// Unclean shutdowns that the run has yet to record as reasons for the verdict `Unknown`.
     unclean_shutdowns: Vec<checker::Undecided>,
-    /// Whether a fault has corrupted the disk, and will replace it when it heals.
+    /// Whether a fault has corrupted the disk. The disk is replaced when that fault ends.
     pub(super) has_corrupted_disk: bool,
     /// Whether a fault corrupted a file while the node kept running. The disk is then replaced only if the node exits.
     pub runs_on_corrupt_data: bool,
@@ -68,7 +69,7 @@ pub struct Node {
     pub(super) fault_counts_at_start: DiskFaultCounts,
     /// Whether the process is running, or has exited and the exit has not been handled yet.
     pub(super) is_started: bool,
-    pub(super) member_state: MemberState,
+    pub(super) member_state: MemberState, // Whether the node is in the cluster, joining, leaving, or outside it.
     /// The numbers of the faults that may make the node exit, so that its next exit is no crash.
     pub(super) faults_allowing_exit: BTreeSet<u64>,
     /// The exit status of the last process, if `faults_allowing_exit` allowed the exit.
@@ -82,7 +83,7 @@ pub(super) enum ExpectedExit {
     CrashPoint,
     /// The disk was corrupted or rolled back, or an injected I/O error occurred. A server may exit then.
     BadDisk,
-    /// A `command` fault has declared that it may make the node exit, for example through a failpoint.
+    /// A fault that runs a user's command has declared that it may make the node exit, for example at a failpoint.
     AllowedByFault,
 }
 

@@ -2,7 +2,7 @@
 //! It waits for unfinished membership changes, runs the target's repair command, and waits until the nodes are ready.
 //! If the nodes report *digests* (hashes of their data), it also waits until those are equal.
 //! Each wait has the timeout `phases.quiesce`, and exceeding it can be a violation. An overloaded test machine must not
-//! cause that, so `StallAllowance` extends the timeout by the time for which the machine stalled the nodes.
+//! cause that, so `StallAllowance` extends the timeout by the time for which the nodes could not run.
 
 pub(crate) mod repair;
 pub(crate) mod slow_start;
@@ -28,6 +28,7 @@ pub(crate) async fn await_quiescence(
 ) -> Result<Option<TargetState>> {
     let run = supervisor.run;
     let phase_start = Instant::now();
+    // A fault is *overdue* if it is still at work after its planned end, as a slow membership change can be.
     if let Some(why) = with_quiesce_timeout(supervisor, Supervisor::await_overdue_faults).await? {
         run.progress.print_note(&why);
     }
@@ -55,11 +56,11 @@ pub(crate) async fn await_quiescence(
     } else if !has_digests(supervisor).await {
         TargetState::Ready
     } else if run.plan.suite.cluster.supports(Capability::BackgroundWork) {
-        TargetState::Idle
+        TargetState::Idle // The digests are equal, and the nodes have also finished their background work.
     } else {
-        TargetState::Converged
+        TargetState::Converged // The digests are equal, but background work may remain.
     };
-    // `Ready` means that no digests were compared. The final reads then record whether the replicas converged.
+    // `Ready` means that no digests were compared. The final reads then record this note, and set its `compared`.
     if state != TargetState::Ready {
         let history_entry = Quiesce { is_quiescent, because: pending_reason, compared: None };
         run.recorder.record_note(&history_entry)?;
@@ -106,11 +107,11 @@ async fn await_convergence(
     if let Some(reason) = supervisor.await_stable_membership(deadline).await? {
         return Ok(Some(reason));
     }
-    let probes = supervisor.cluster.probes();
+    let probes = supervisor.cluster.probes(); // One status client for each node.
     Ok(supervisor.cluster.supervise_during(quiesce(&probes, timeout, SETTLE_TIME)).await?.err())
 }
 
-/// Whether the target reports digests. For a third-party target, at least one node must really return a digest.
+/// Whether the target reports digests. Unless its clients are schism's own, a node must really return one.
 async fn has_digests(supervisor: &Supervisor<'_>) -> bool {
     let is_claimed = supervisor.run.plan.suite.cluster.supports(Capability::Digests);
     if !is_claimed || supervisor.run.clients.are_built_in {

@@ -39,8 +39,9 @@ impl ProbeClient {
     ) -> ProbeClient {
         let suite = &run.plan.suite;
         let workload_timeouts = suite.workloads.iter().map(|workload| workload.timeout);
-        // The first timeout is the longest of several candidates. If the nodes' time to recover is already over, there
-        // is no time to double it step by step, so a tenth of the recovery timeout becomes a candidate too.
+        // The first timeout is the longest of the clients' timeouts, and at least twice the slowest first reply of a
+        // node after the faults. If the nodes' time to recover is already over, there is no time to double the timeout
+        // step by step, so it also starts at no less than a tenth of the recovery timeout.
         let is_late = timer.elapsed() >= suite.recovery_timeout();
         let late_timeout = is_late.then(|| suite.recovery_timeout() / 10);
         let timeouts = workload_timeouts.chain(late_timeout).chain([timer.slowest_answer * 2]);
@@ -81,7 +82,7 @@ impl ProbeClient {
                 Err(error) => {
                     // A `BrokenClient` is a failure of the client itself, not of the node, and aborts the run.
                     BrokenClient::from_connect_error(&error).cloned().map_or(Ok(()), Err)?;
-                    self.last_failure = self.classify(start, /* has_reply */ false);
+                    self.last_failure = self.classify_failure(start, /* has_reply */ false);
                     return Ok(Completion::Fail(error.to_string()));
                 }
             },
@@ -91,13 +92,14 @@ impl ProbeClient {
             return Ok(Completion::Fail("it is a replica".to_owned()));
         }
         let recorder = self.is_recording.then_some(&self.recorder);
-        let process = recorder.map_or(0, Recorder::next_process_id);
+        let process = recorder.map_or(0, Recorder::next_process_id); // Without a recorder, the id is unused.
         let mut event = invoke_event(process, name, invocation);
         recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
         let start = Instant::now();
         let completion = client.invoke(invocation).await;
-        // The node has replied if the connection still works, or if it refused writes and sent the client elsewhere.
-        self.last_failure = self.classify(start, client.is_usable() || client.should_switch_node());
+        // The node has replied if the connection still works, or if its refusal makes the client try another node.
+        self.last_failure =
+            self.classify_failure(start, client.is_usable() || client.should_switch_node());
         apply_completion(&mut event, completion.clone());
         recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
         let corruption = event.error.filter(|error| error.starts_with(CorruptValues::ERROR_PREFIX));
@@ -119,7 +121,7 @@ impl ProbeClient {
     }
 
     /// Classifies a failure. The elapsed time takes precedence, because a client may report its timeout as a reply.
-    fn classify(&self, start: Instant, has_reply: bool) -> RequestFailure {
+    fn classify_failure(&self, start: Instant, has_reply: bool) -> RequestFailure {
         if start.elapsed() >= self.timeout {
             return RequestFailure::TimedOut;
         }

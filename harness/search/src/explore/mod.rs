@@ -11,8 +11,8 @@
 //! - 255 after an interrupt, or after five *incomplete* runs (which the harness failed to finish) in a row.
 //! - 2 if a run was incomplete, at least half of the verdicts were unknown, or no fault ever took effect.
 //!
-//! Random plans often miss their aim. So the exit code does not count a run as unknown merely because a fault had no
-//! effect (checker `faults`), or because no tombstone was removed (checker `reaping`).
+//! In a random plan, it is normal that a fault has no effect (checker `faults`), or that no tombstone is removed
+//! (checker `reaping`). So the exit code does not count a run as unknown for these reasons alone.
 
 mod corpus;
 mod explored_run;
@@ -46,7 +46,7 @@ use run_numbers::RunNumbers;
 use space::{InitialRuns, SuiteGenerator};
 pub use state::{ExplorationState, lock};
 
-/// Another run starts while this fraction of the CPU is idle. It is low, because no run checks latency.
+/// Another run starts if at least this share of the CPU is idle. No run checks latency, so a busy machine is fine.
 const IDLE_CPU_MIN: f64 = 0.15;
 /// The exploration gives up after this many runs in a row that the harness could not complete.
 const CONSECUTIVE_ERRORS_MAX: usize = 5;
@@ -75,11 +75,11 @@ impl Explorer {
     pub fn execute(&self, state: &mut ExplorationState, generate: SuiteGenerator) -> Result<()> {
         // An earlier invocation that was killed may have left unfinished runs in the scratch directory.
         let _ = fs::remove_dir_all(self.scratch());
-        state.forget_errors();
+        state.forget_errors(); // The cause of earlier incomplete runs and failed replays may have been fixed.
         self.update_commands(state);
         let earlier_runs = state.results.runs();
         if let Some(seeds) = self.seeds {
-            state.numbers = RunNumbers::starting_at(seeds.first);
+            state.numbers = RunNumbers::starting_at(seeds.first); // Tracks which run numbers are used.
         }
         state.save(&self.directory)?;
         let (start, earlier_ms) = (Instant::now(), state.results.duration_ms);
@@ -100,7 +100,7 @@ impl Explorer {
         state.save(&self.directory).and(result)
     }
 
-    /// Rewrites the commands that reproduce bugs and resume the exploration, because their paths may have changed.
+    /// Rewrites the commands `resume` (continues the search) and `repeat` (reproduces a bug), as paths may change.
     fn update_commands(&self, state: &mut ExplorationState) {
         state.results.resume = self.command_for("explore --resume", &self.directory);
         for bug in state.results.bugs.iter_mut().filter(|bug| self.has_saved_run(bug)) {

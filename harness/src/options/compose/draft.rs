@@ -24,7 +24,7 @@ const FAULT_SECONDS: usize = 3;
 pub(crate) fn suite_yaml(survey: &Survey, subject: &Subject, user_client: &str) -> Result<String> {
     let mut text = cluster_yaml(survey)?;
     let nodes = survey.project.nodes();
-    let killable = survey.killable_nodes(subject);
+    let killable = survey.killable_nodes(subject); // Those with a volume or a restart policy.
     match subject {
         Subject::Application(application) => write_application(&mut text, application, &killable)?,
         Subject::Database(database) => {
@@ -84,7 +84,7 @@ must-recover: true
 faults: # each waits until the application has recovered from the previous one",
         inline_yaml(&json!(paths)),
         nodes.len(),
-        10 * nodes.len() * paths.len(),
+        10 * nodes.len() * paths.len(), // Ten requests per second for each node and path.
         faults.len() * (FAULT_SECONDS + 1),
     )?;
     for (index, (kind, node)) in faults.iter().enumerate() {
@@ -95,6 +95,7 @@ faults: # each waits until the application has recovered from the previous one",
     Ok(())
 }
 
+/// Writes the client settings of the *ready-made* (built-in) target for this database.
 fn write_client(text: &mut String, database: &Database) -> Result<()> {
     let client = find_ready_made(database.target).and_then(|target| target.description().client);
     match client.with_context(|| format!("there is no client for {}", database.target))? {

@@ -14,11 +14,12 @@ impl YamlTarget {
     /// Returns the renderer for one node. It adds variables such as `replicas` and `connection` to `variables`.
     pub(super) fn templates(&self, variables: TemplateVariables) -> Templates {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
+        // A *ready-made* role runs a built-in target such as etcd as a separate cluster, so count only this node's own.
         let member_count = variables.clone().scoped_to_own_cluster(&groups).members.len();
         let configured_replicas = self.description_of(&variables.node).replicas;
         let replicas = configured_replicas.map_or(member_count, |count| count.min(member_count));
-        // A *ready-made* role runs a built-in target such as etcd, and `connection` has the variables for reaching it.
-        // An error in them is ignored below, because `validate_templates` has already reported it.
+        // `connection` has the variables for reaching the ready-made roles. A failure to render them is ignored below,
+        // because `validate_templates` has already reported it.
         let connection = self.has_ready_made_roles().then(|| self.render_connection(&variables));
         let site = variables.datacentres.iter().find(|(_, nodes)| nodes.contains(&variables.node));
         let datacentre = site.map_or("", |(name, _)| name);
@@ -31,6 +32,7 @@ impl YamlTarget {
         }
     }
 
+    /// Returns made-up variables for `node`, with which templates can be checked before a cluster exists.
     pub(super) fn example_variables(&self, node: &str) -> TemplateVariables {
         TemplateVariables::example(node, self.port_of(node), None)
             .with_nodes_of(&self.node_groups(&[]))
@@ -70,7 +72,7 @@ impl YamlTarget {
     pub(super) fn has_replaceable_program(&self, node: &str) -> bool {
         let launch = |program| {
             let launch = self.render_launch(self.example_variables(node), program).ok()?;
-            Some(Launch { program: None, version: Vec::new(), ..launch })
+            Some(Launch { program: None, version: Vec::new(), ..launch }) // Neither field affects how the node starts.
         };
         launch(None) != launch(Some(""))
     }
@@ -82,7 +84,7 @@ fn render(templates: &Templates, target: &Description) -> ValidationResult<Launc
         return Err(ValidationError::new("target.stop-timeout", "must be greater than zero"));
     }
     let restart = target.restart.unwrap_or_default();
-    let may_exit = target.may_exit.clone().unwrap_or(MayExit::Any(false));
+    let may_exit = target.may_exit.clone().unwrap_or(MayExit::Any(false)); // By default, no exit is tolerated.
     if restart == RestartPolicy::Never && may_exit != MayExit::Any(false) {
         return Err(ValidationError::new("target.may-exit", "needs a `restart` policy"));
     }

@@ -28,10 +28,10 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
         let workload = load.workload.build();
         let checkers = workload.checkers(1, &Budget::default()); // Assumes one replica per key.
         let is_deadline = |name: &str| name.parse().is_ok_and(Property::is_deadline);
-        let is_measurement = |name| ["activity", "service", "staleness"].contains(&name);
+        let is_measuring_checker = |name| ["activity", "service", "staleness"].contains(&name);
         let has_only_deadlines = checkers
             .iter()
-            .all(|checker| is_measurement(checker.name()) || is_deadline(checker.name()));
+            .all(|checker| is_measuring_checker(checker.name()) || is_deadline(checker.name()));
         ensure!(
             !has_only_deadlines || workload.describe().checker_command.is_some(),
             "`{}` of {} has only availability properties, which explorations do not check",
@@ -66,8 +66,8 @@ pub fn vary(suite: &mut Suite, choices: &mut Choices) {
         let is_per_node = load.placement == Placement::PerNode;
         let clients_min =
             if is_per_node { load.clients.min(suite.cluster.nodes as u32) } else { 1 };
-        let reports_replicas = target.supports(Capability::Placement);
-        vary_workload(load, reports_replicas, adds_deletes, suite.phases.warm_up, choices);
+        let is_bundled_store = target.supports(Capability::Placement); // Only it reports which nodes hold a key.
+        vary_workload(load, is_bundled_store, adds_deletes, suite.phases.warm_up, choices);
         load.clients = load.clients.max(clients_min);
     }
 }
@@ -84,10 +84,10 @@ pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
     }
 }
 
-/// `reports_replicas`: the target reports which nodes hold a key. The bundled store does, and has the features below.
+/// Randomizes one workload's options, and then its clients. `adds_deletes` adds deletes to a workload of registers.
 fn vary_workload(
     load: &mut Load,
-    reports_replicas: bool,
+    is_bundled_store: bool,
     adds_deletes: bool,
     warm_up: Duration,
     choices: &mut Choices,
@@ -96,16 +96,18 @@ fn vary_workload(
     let name = |choice: &str| format!("{choice}#{keyspace}");
     let mut choose =
         |choice: &str, labels: &[String]| choices.choose(&name(choice), labels.iter().zip(0..));
+    // A `Variation` tells the workload which options it may draw, and brings back its limits on the clients.
     let mut variation = Variation::new(&mut choose);
-    variation.has_long_lived_keys = reports_replicas;
-    variation.has_long_values = reports_replicas;
-    variation.has_causal_contexts = reports_replicas;
+    variation.has_long_lived_keys = is_bundled_store;
+    variation.has_long_values = is_bundled_store;
+    variation.has_causal_contexts = is_bundled_store;
     variation.adds_deletes = adds_deletes;
     load.workload.vary(&mut variation);
-    // `requests` is the average number per operation. `is_searched` says that a checker searches for a valid order.
+    // `requests` is the average number per operation. `is_searched` says that a checker searches for a valid order of
+    // the operations. With `keeps_clients`, the clients must stay as the suite has them.
     let Variation { requests, is_searched, keeps_clients: false, .. } = variation else { return };
-    // With few clients, all soon block on a partitioned node. But 40 are too many for that search.
-    let many_clients = (reports_replicas && !is_searched).then_some(40);
+    // A few clients soon all block on a partitioned node, so try 40 too, unless that would overwhelm such a search.
+    let many_clients = (is_bundled_store && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(many_clients));
     let base_rate =
         load.rate.as_ref().map_or(DEFAULT_RATE / requests, |rate| rate.highest_since(warm_up));
@@ -113,7 +115,7 @@ fn vary_workload(
     load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, OPEN_LOOP_RATE_MAX)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
-    let may_pin_clients = reports_replicas && load.placement == Placement::Any;
+    let may_pin_clients = is_bundled_store && load.placement == Placement::Any;
     if may_pin_clients && choices.one_in(&name("clients stay with a node"), 2) {
         load.placement = Placement::PerNode;
     }

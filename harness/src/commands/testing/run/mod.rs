@@ -54,26 +54,27 @@ pub(crate) struct DemoArguments {
     result: ResultOptions,
 }
 
+/// Runs the suites, or prints a plan. Returns the exit code.
 pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
     let RunArguments { options, batch, result, snapshot } = arguments;
-    let is_plain_run = *batch == BatchArguments::default() && *result == ResultOptions::default();
+    let uses_defaults = *batch == BatchArguments::default() && *result == ResultOptions::default();
     match &options.suites[..] {
         // `--snapshot FILE` compares the findings of a single run with those saved in the file.
         suites if snapshot.is_given() && snapshot.directory().is_none() => {
-            let work = |reporter: &mut Reporter| match suites {
-                [source] if *batch == BatchArguments::default() && !options.plan_only => {
-                    buffer_stdout();
-                    run_one(source, options, reporter)
+            let run_suite = |reporter: &mut Reporter| match suites {
+                [suite_name] if *batch == BatchArguments::default() && !options.plan_only => {
+                    buffer_stdout(); // The run's report is printed later, and only if the snapshot does not match.
+                    run_one(suite_name, options, reporter)
                 }
                 _ => bail_usage!("for a batch, give --snapshot a directory, such as snapshots/"),
             };
-            result.with_reporter("run", snapshot.with_comparison(FindingsOrigin::NewRun, work))
+            result.with_reporter("run", snapshot.with_comparison(FindingsOrigin::NewRun, run_suite))
         }
-        [source] if is_plain_run && !snapshot.is_given() && options.plan_only => {
-            print_plan(source, options).inspect_err(github::publish_failure)
+        [suite_name] if uses_defaults && !snapshot.is_given() && options.plan_only => {
+            print_plan(suite_name, options).inspect_err(github::publish_failure)
         }
-        [source] if is_plain_run && !snapshot.is_given() => {
-            result.with_reporter("run", |reporter| run_one(source, options, reporter))
+        [suite_name] if uses_defaults && !snapshot.is_given() => {
+            result.with_reporter("run", |reporter| run_one(suite_name, options, reporter))
         }
         _ => result.with_reporter("run", |reporter| {
             batch::run(options, batch, snapshot.directory(), result.output(), reporter).map(|()| 0)
@@ -81,29 +82,29 @@ pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
     }
 }
 
-fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
-    let plan = Plan::resolve(arguments.load_suite(source)?, seed_or_random(arguments.seed)?);
+fn print_plan(suite_name: &str, options: &RunOptions) -> Result<u8, Failure> {
+    let plan = Plan::resolve(options.load_suite(suite_name)?, seed_or_random(options.seed)?);
     setup::announce(&plan.suite, plan.cuts_links(), &Terminal);
     print_verbatim(plan_yaml(&plan)?.trim_end()).map(|()| 0)
 }
 
-fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
-    let plan = Plan::resolve(arguments.load_suite(source)?, seed_or_random(arguments.seed)?);
+fn run_one(suite_name: &str, options: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let plan = Plan::resolve(options.load_suite(suite_name)?, seed_or_random(options.seed)?);
     let seed = plan.seed;
-    let (command, runs) = (program_name(), runs_flag(&arguments.runs));
-    let (mode_flag, check_flags) =
-        (arguments.network_mode.as_argument(), arguments.checkers.flags());
-    let control = if arguments.is_control { " --control" } else { "" };
-    let pcap = if arguments.pcap { " --pcap" } else { "" };
-    let record = if arguments.record { " --record" } else { "" };
-    let suite = shell_word(source) + &arguments.variables.flags() + &arguments.waive.flags();
+    let (command, runs) = (program_name(), runs_flag(&options.runs));
+    let (mode_flag, check_flags) = (options.network_mode.as_argument(), options.checkers.flags());
+    // A *control* run disables the bug that the suite plants in the store on purpose, so it must pass.
+    let control = if options.is_control { " --control" } else { "" };
+    let pcap = if options.pcap { " --pcap" } else { "" };
+    let record = if options.record { " --record" } else { "" };
+    let suite = shell_word(suite_name) + &options.variables.flags() + &options.waive.flags();
     let repro_command = format!(
         "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{mode_flag}{check_flags}"
     );
-    let directory = create_run_dir(&plan, &arguments.runs, reporter)?;
-    let RunOptions { network_mode, record: records_vm, checkers, .. } = *arguments;
+    let directory = create_run_dir(&plan, &options.runs, reporter)?;
+    let RunOptions { network_mode, record: records_vm, checkers, .. } = *options;
     let result = execute_run(&plan, &directory, network_mode, records_vm, &repro_command, checkers);
-    let status = reporter.add_run(directory.path(), source);
+    let status = reporter.add_run(directory.path(), suite_name);
     // The status can override the verdict's exit code, for example if the suite lists all its failures as known.
     result.map(|code| adjust_exit_code(code, status))
 }
