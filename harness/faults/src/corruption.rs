@@ -8,7 +8,7 @@
 
 use std::slice::from_ref;
 
-use sandbox::disk::Decay;
+use sandbox::disk::Decay; // The kind of damage: a bit flip or a truncation.
 
 use super::prelude::*;
 
@@ -65,7 +65,7 @@ impl Fault for Corruption {
             replaced, as after a wipe.",
         evidence: "changed files and offsets, and whether the node started on them",
         example: "corruption: { every: 4s, lasting: 500ms }",
-        node_selection: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK, // One node at a time, which `ReservesNodes` keeps from other kills.
         tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk, FaultTag::CorruptsFiles],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")],
@@ -80,7 +80,7 @@ impl Fault for Corruption {
     fn draw(spec: &CorruptionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let chosen_nodes = spec.common().choose_nodes(cx, rng).into_iter();
         let act = |node| CorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        chosen_nodes.map(|node| cx.for_whole_window(act(node))).collect()
+        chosen_nodes.map(|node| cx.for_whole_window(act(node))).collect() // Each act lasts as long as the fault.
     }
 
     fn nemesis(act: CorruptionAct) -> Corruption {
@@ -90,6 +90,7 @@ impl Fault for Corruption {
 
 #[async_trait]
 impl Nemesis for Corruption {
+    /// Kills the node, corrupts a file, and restarts it. The fault's number, `cx.fault`, seeds the random damage.
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         self.has_killed = kill_node(&mut cx, &self.act.node).await?;
         if self.has_killed {
@@ -102,8 +103,8 @@ impl Nemesis for Corruption {
             self.is_corrupted = change.is_some();
             cx.evidence.set_effective(self.is_corrupted);
             if !self.is_corrupted {
-                cx.evidence
-                    .note(FaultWindow::REASON, format!("no file with content matches `{files}`"));
+                let why_no_effect = format!("no file with content matches `{files}`");
+                cx.evidence.note(FaultWindow::REASON, why_no_effect);
             }
             cx.evidence.note("corrupted", change.unwrap_or_else(|| "nothing".to_owned()));
             cx.cluster.restart(from_ref(node)).await?;
@@ -113,7 +114,7 @@ impl Nemesis for Corruption {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_killed {
-            return Ok(Healed::Over);
+            return Ok(Healed::Over); // There is no restart to wait for.
         }
         let node = from_ref(&self.act.node);
         if !self.is_corrupted {

@@ -52,22 +52,22 @@ fault_options! {
         /// `wal/*.log`, or all of it after a leading `/`; default: any file.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         pub files: String,
-        /// Crash before the nth matching operation of the fault; default: random, up to 16.
+        /// Crash before the nth matching operation since the fault began; default: random, up to 16.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(range(min = 1))]
         pub nth: Option<u64>,
-        /// Favours rare operations: 32 frequent ones, such as log appends, count as one; default: false.
+        /// Favours rare operations: 32 frequent ones, such as log appends, count as one towards `nth`; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub prefer_rare: bool,
         /// How long the operation blocks before the crash, while other threads continue; default: 0s, at most 3s.
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
         #[schemars(with = "DurationText", extend("default" = "0s"))]
         pub hold: Duration,
-        /// Whether writes without an fsync survive; default: kill, but power-loss in `schism crash-points`.
+        /// How the node crashes; default: kill, but power-loss in `schism crash-points`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub by: Option<CrashKind>,
-        /// A command, as in the fault `command`, to start so that the crash can interrupt it. If it fails first, there
-        /// is no crash; default: none.
+        /// A command for the crash to interrupt, written as in the fault `command`. If it fails before the crash point
+        /// is reached, the node does not crash; default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub run: Vec<String>,
         /// Crash and restart the node first, so that its recovery's operations count; default: false.
@@ -89,10 +89,11 @@ pub struct CrashPointAct {
     run: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     recovery: bool,
-    /// A power loss can leave many disk states, depending on which unsynced writes survive. `model` describes the file
-    /// system's guarantees, which decide the possible states. This is an index into them; `None` picks one at random.
+    /// A power loss can leave many disk states, depending on which unsynced writes survive. This is the index of the
+    /// state to leave. `None` picks one at random.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     state: Option<usize>,
+    /// The file system's guarantees, which decide what states a power loss can leave.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     model: Option<Model>,
 }
@@ -100,6 +101,7 @@ pub struct CrashPointAct {
 impl_affected!(CrashPointAct.node);
 
 impl CrashPointSpec {
+    /// Returns the act for `node`. It sets no `shape`, which would narrow `pattern` to one operation and file name.
     fn act(&self, node: String, default_nth: u64) -> CrashPointAct {
         let CrashPointSpec { operations, files, nth, hold, by, run, recovery, .. } = self.clone();
         let (pattern, nth) = (FilePattern::new(operations, files), nth.or(Some(default_nth)));

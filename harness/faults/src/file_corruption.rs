@@ -1,4 +1,4 @@
-//! The `file-corruption` fault: corrupts a data file for good. The `corruption` fault, in contrast, is temporary.
+//! The `file-corruption` fault: corrupts a data file permanently. The `corruption` fault, in contrast, is temporary.
 //!
 //! A node may exit when it notices the corruption, at once or much later. That is correct, and the harness restarts it
 //! with an empty directory. So a suite may corrupt only a minority of nodes, and may not destroy other disks. A cluster
@@ -19,8 +19,8 @@ fault_options! {
         /// `wal/*.log`, or all of it after a leading `/`; default: any file.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         files: String,
-        /// With old-copy the node runs until the fault ends, and the file returns to its state at the beginning;
-        /// default: bit-flip.
+        /// How the file is corrupted. With old-copy, the node runs on, and when the fault ends the file is reset to its
+        /// contents at the fault's start; default: bit-flip.
         #[serde(default)]
         mode: CorruptionMode,
     }
@@ -70,12 +70,12 @@ impl Fault for FileCorruption {
             not have other faults that lose disks or change members.",
         evidence: "the changed file and offset, and whether the node exited on it",
         example: "file-corruption: { nodes: [n2], files: \"*.wal\", every: 4s, lasting: 500ms }",
-        node_selection: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK, // Only one node at a time may lose its disk.
         nodes_help: "Targets one of these, which in a cluster must be a minority of the replicas and of each role; default: n1.",
         tags: &[
-            FaultTag::ReservesNodes,
+            FaultTag::ReservesNodes, // No other fault may kill or pause the node meanwhile.
             FaultTag::LosesDisk,
-            FaultTag::RestoresOldData,
+            FaultTag::RestoresOldData, // The node cannot tell by itself that it has lost data.
             FaultTag::KeepsCorruption,
         ],
         ..FaultInfo::DEFAULT
@@ -93,6 +93,7 @@ impl Fault for FileCorruption {
                 if !follows_leader {
                     corrupted.extend(corruption.victim_options(suite).nodes);
                 } else if corruption.every.is_none() {
+                    // The fault occurs once. With a `role` (a node group, as in `leader:shard1`), only its nodes lead.
                     let candidates = role.map(|_| corruption.nodes.clone());
                     leader_candidates.push(candidates.unwrap_or_else(|| suite.node_names()));
                 } else {

@@ -13,11 +13,11 @@ use super::selection::Shard;
 /// Makes `report` invalid if a required failure occurred in no run of `record`. Some reports only get a note, because a
 /// missing run might have shown the failure: those that have not passed, and those of one CI job's share of the runs.
 pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report) {
-    let explored_runs = record.explorations.iter().flat_map(|merged| &merged.cases);
-    let mut missing =
-        missing_failures(record.calls.iter().flat_map(|call| &call.runs).chain(explored_runs));
-    // `calls` are the invocations of `schism`. A complete one must show each failure itself, even if another one did.
-    for invocation in record.calls.iter().filter(|call| has_passed_whole_batch(call)) {
+    // `calls` are the invocations of `schism`. An exploration's `cases` are one `Run` per bug, and a summary.
+    let explored = record.explorations.iter().flat_map(|exploration| &exploration.cases);
+    let mut missing = missing_failures(record.calls.iter().flat_map(|it| &it.runs).chain(explored));
+    // An invocation that passed a whole batch is also checked alone, so that other invocations cannot hide a fix.
+    for invocation in record.calls.iter().filter(|it| has_passed_whole_batch(it)) {
         missing.extend(missing_failures(invocation.runs.iter()));
     }
     let has_passed_all_runs = report.shard.is_none()
@@ -46,6 +46,7 @@ fn has_passed_whole_batch(invocation: &Invocation) -> bool {
 /// Returns the suite's name and a description for each required failure that occurred in none of `runs`.
 fn missing_failures<'r>(runs: impl Iterator<Item = &'r Run>) -> BTreeSet<(String, String)> {
     let mut outcomes = BTreeMap::<String, KnownOutcome>::new();
+    // A run's `subject` names its suite, and `scope.known` says which of the suite's known failures occurred.
     for (suite, known) in runs.filter_map(|run| Some((run.subject(), run.scope.known.as_ref()?))) {
         outcomes.entry(suite).and_modify(|all| all.merge(known)).or_insert_with(|| known.clone());
     }

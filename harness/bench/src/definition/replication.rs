@@ -34,11 +34,12 @@ impl Replication {
         }
         let cluster = &mut suite.cluster;
         ensure!(
-            cluster.supports(Capability::Placement),
+            cluster.supports(Capability::Placement), // The harness knows which nodes hold a key.
             "-n, -r, -w and --policy need the bundled store, not {}",
             cluster.target_name()
         );
-        // Running servers accept only `--policy siblings`: it changes nothing, and only tells clients their policy.
+        // We cannot reconfigure running servers. `--policy siblings` is still allowed, because it tells our clients
+        // that the keyspace keeps concurrent versions of a key (*siblings*), which need their own commands.
         let only_siblings =
             Replication { policy: Some(Policy::Siblings), ..Replication::default() };
         if is_external && *self != only_siblings {
@@ -63,7 +64,7 @@ impl Replication {
             n: self.n.unwrap_or(original.n),
             r: self.r.or(majority).unwrap_or(original.r),
             w: self.w.or(majority).unwrap_or(original.w),
-            quorum: original.quorum,
+            quorum: original.quorum, // Whether quorums are strict or sloppy.
             // The other settings depend on the policy, so they return to their defaults if the policy changes.
             ..if policy == original.policy { original.clone() } else { Keyspace::default() }
         }

@@ -44,10 +44,11 @@ impl Inspector for BundledStore {
         Ok(PeerView {
             down: node_list("nodes_down_list:"),
             suspected: node_list("nodes_suspected_list:"),
-            hints: control::info_field(&info, "hints_pending")?,
+            hints: control::info_field(&info, "hints_pending")?, // Writes kept for unreachable nodes.
         })
     }
 
+    /// Returns the variables that make `node` log its events. If it runs on this machine, it also traces requests.
     fn recording_environment(
         &self,
         node: &NodeContext,
@@ -61,6 +62,7 @@ impl Inspector for BundledStore {
         variables
     }
 
+    /// Returns how often each mark was reached, according to the `text` of the nodes' coverage files.
     fn recorded_marks(&self, text: &str) -> Marks {
         let hits = |mark: Mark| Hits { about: mark.about().to_owned(), hits: hits_in(text, mark) };
         Mark::ALL.iter().map(|&mark| (mark.name().to_owned(), hits(mark))).collect()

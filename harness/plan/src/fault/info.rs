@@ -28,7 +28,7 @@ pub struct FaultInfo {
     pub nodes_help: &'static str,
     /// The capabilities that the target must have.
     pub requires: &'static [Capability],
-    /// Properties that other code can test for, such as `InterceptsDisk`. Every fault of this kind has them.
+    /// Properties that other code can test for, such as `SkewsClock`. Every fault of this kind has them.
     pub tags: &'static [FaultTag],
     /// The variants of this fault that `schism explore` uses in the random suites that it generates.
     pub explore_presets: &'static [ExplorePreset],
@@ -54,10 +54,10 @@ impl FaultInfo {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct OptionsInfo {
     /// Whether `nodes: leader` affects only the leader. If it affects other nodes too, as a partition may, the fault is
-    /// planned for random nodes. At run time, the leader then replaces the most affected one.
+    /// planned for random nodes. At run time, the leader takes the place of the one with the most affected links.
     pub leader_is_sole_target: bool,
     /// Whether the fault picks random nodes. If a picked node has not joined the cluster yet, the run may pick another.
-    /// With `None`, the nodes count as random unless the options select them.
+    /// `None` means that they are random unless an option such as `nodes` names them.
     pub targets_random_nodes: Option<bool>,
     /// Whether the fault affects the links between clients and nodes instead of those between nodes.
     pub affects_client_links: bool,
@@ -73,7 +73,7 @@ pub struct OptionsInfo {
     pub targeting: Targeting,
 }
 
-/// How `explore` edits a fault's options to aim it at a chosen node.
+/// How `explore` edits a fault's options so that it hits a chosen node, such as the one that an earlier fault hit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Targeting {
     /// The option `nodes` is set to that node, unless the fault affects several nodes at once.
@@ -114,6 +114,7 @@ impl ActInfo {
     /// Returns metadata with only the summary, nodes and links set.
     pub fn new(act: &impl Affected, summary: String) -> ActInfo {
         let linked_nodes = |links: &Grudge| {
+            // `CLIENTS` names the clients' end of a link, which is not a node.
             links.nodes().into_iter().filter(|node| *node != CLIENTS).map(str::to_owned).collect()
         };
         ActInfo {

@@ -32,17 +32,17 @@ fault_options! {
         /// Begins another round once the nodes have recovered; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         repeat: bool,
-        /// Other entries inject no fault meanwhile, not even of links or clocks; default: false.
+        /// Blocks all other faults during the scenario, even network and clock faults; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         exclusive: bool,
-        /// Skips this entry if the target has no `leader` check; default: false.
+        /// Skips this entry if the target cannot report its leader; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         if_leader: bool,
         /// Abandons a round when one `await` takes this long; default: none.
         #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
         #[schemars(with = "DurationText")]
         timeout: Option<Duration>,
-        /// If no round is complete after `lasting`, the whole schedule waits up to this long for one; default: none.
+        /// Extra time after `lasting` to complete a first round, which delays the rest of the run; default: none.
         #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
         #[schemars(with = "DurationText")]
         overtime: Option<Duration>,
@@ -59,14 +59,14 @@ impl ScenarioSpec {
     fn act(&self, suite: &Suite, seed: u64) -> ScenarioAct {
         ScenarioAct {
             name: self.name.clone().unwrap_or_else(|| format!("of {} steps", self.steps.len())),
-            reserved: suite.node_names(),
+            reserved: suite.node_names(), // A step may target any node, so other faults may kill or pause none.
             nodes: suite.nodes_or_all(&self.nodes),
             seed,
             repeat: self.repeat,
             timeout: self.timeout,
             overtime: self.overtime,
             round: None, // If set, all rounds would repeat the random choices of that round.
-            live_tags: None, // Only an interactive session (`schism up`) sets this.
+            live_tags: None, // Only `schism up` sets this, to the kinds of faults that its running cluster supports.
             steps: self.steps().to_vec(),
         }
     }
@@ -88,7 +88,7 @@ impl Fault for Scenario {
         evidence: "rounds that reached their last step, and the evidence of each fault that it started",
         example: "scenario: { name: disk-loss-before-repair, at: 1s, lasting: 10s }",
         node_selection: NodeSelection::One(
-            "belongs in a step, because each step selects its own nodes",
+            "belongs in a step, because each step selects its own nodes", // The error for the option `at-once`.
         ),
         nodes_help: "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.",
         tags: &[FaultTag::ReservesNodes, FaultTag::IsScenario],

@@ -25,7 +25,7 @@ pub(super) const ERROR_PREFIX: &str = "error-";
 
 pub(super) struct ExploredRun {
     pub(super) plan: Plan,
-    /// The random choices that generated the plan: the options that were `offered`, and those that were `taken`.
+    /// The random choices that generated the plan: all options that were `offered`, and those that were `taken`.
     pub(super) choices: Choices,
     /// The run's temporary directory, which is deleted unless `keep_run` moves it.
     pub(super) scratch: PathBuf,
@@ -42,19 +42,19 @@ impl ExploredRun {
         let run = RunDirectory::open(&outcome.directory)?;
         let summary: Summary = read_json(&run.summary())?;
         self.add_coverage(&run, &summary, state);
-        state.results.scope.merge(&Scope::of(&summary, &outcome.findings));
+        state.results.scope.merge(&Scope::of(&summary, &outcome.findings)); // What was and was not checked.
         let findings = outcome.unexpected_findings();
-        let symptoms =
-            BugSymptom::all(&fingerprint_target(&self.plan), &outcome.symptoms, &outcome.findings);
+        let target_name = fingerprint_target(&self.plan); // It keeps the bugs of different targets apart.
+        let symptoms = BugSymptom::all(&target_name, &outcome.symptoms, &outcome.findings);
         let not_valid = findings.iter().filter(|finding| finding.verdict() != Verdict::Valid);
-        // Random plans often leave some checkers undecided (`is_expected`). Any other checker explains the run better.
+        // Checkers that only ask whether the plan took effect are often undecided (`is_expected`), so prefer any other.
         let main_finding = not_valid.min_by_key(|finding| Undecided::is_expected(&finding.checker));
         if !symptoms.is_empty() {
             return self.record_bug(&symptoms, (outcome, summary.run), explorer, state);
         }
         let unexpected =
             findings.iter().filter(|finding| !Undecided::is_expected(&finding.checker));
-        let mut gaps = unexpected.flat_map(|finding| &finding.undecided);
+        let mut gaps = unexpected.flat_map(|finding| &finding.undecided); // That field lists a finding's gaps.
         if let Some(cause) = gaps.find(|gap| gap.may_be_a_bug()) {
             let (name, why) = (cause.reason.name(), cause.to_string());
             return self.record_undecided(name, why, Some(cause), explorer, state);
@@ -65,7 +65,7 @@ impl ExploredRun {
         }
         match (outcome.verdict_ignoring_known(), outcome.verdict) {
             (Verdict::Valid, Verdict::Valid) => state.results.valid += 1,
-            (Verdict::Valid, _) => state.results.known_runs += 1,
+            (Verdict::Valid, _) => state.results.known_runs += 1, // It showed only known failures.
             // The exploration's time limit cancels the last runs, which is not an error.
             _ if explorer.executor.stopped().is_some() => {}
             _ => self.record_error(&anyhow!("it ended after a known failure"), explorer, state)?,
@@ -107,6 +107,7 @@ impl ExploredRun {
         state.corpus.add(taken, marks.map(String::as_str));
         state.results.add(summary);
         for (choice, option) in offered {
+            // Count how often each option was taken. Repeated choices, such as `fault#1` and `fault#2`, count as one.
             let name = choice.split('#').next().unwrap_or(choice).to_owned();
             let times = state.results.choices.entry(name).or_default().entry(option.clone());
             *times.or_default() += u64::from(taken.get(choice) == Some(option));

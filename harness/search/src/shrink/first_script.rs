@@ -27,9 +27,9 @@ impl Shrinker<'_> {
         anomalies: &[Anomaly],
     ) -> Option<RunScript> {
         // Two kinds of workload cannot be scripted. A test template runs user programs, which cannot be copied and may
-        // depend on each other. An HTTP workload detects an outage only if it keeps sending requests.
+        // depend on each other. An HTTP workload must keep sending to detect an outage, but a script runs out.
         let entries = self.plan.suite.workloads.iter();
-        let mut specs = entries.map(|entry| entry.workload.without_command());
+        let mut specs = entries.map(|entry| entry.workload.without_command()); // Unwraps each to its own variant.
         if specs.any(|spec| matches!(spec, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }
@@ -40,8 +40,8 @@ impl Shrinker<'_> {
         let clients_are_processes =
             matches!(self.plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
         if clients_are_processes {
-            // Copies are expensive here, so first try three scripts without copies. These must fail in every run. We
-            // prefer scripts whose operations are far in time from any fault, because they depend least on timing.
+            // Copies are expensive here, so first try three scripts without copies, which must fail in all their runs
+            // instead of most. We prefer those whose operations are far from any fault: they depend least on timing.
             (self.copies, self.requires_all_runs) = (1, true);
             let least_racy = counterexamples
                 .iter()
@@ -55,7 +55,7 @@ impl Shrinker<'_> {
         for script in counterexamples {
             let abandons_updates =
                 !clients_are_processes && script.operations.iter().any(|op| op.is_abandoned);
-            let more_copies = abandons_updates.then_some(ABANDONING_COPIES);
+            let more_copies = abandons_updates.then_some(ABANDONING_COPIES); // Tried after the usual number.
             for copies in [SCRIPT_COPIES].into_iter().chain(more_copies) {
                 self.copies = copies;
                 if self.script_reproduces(&script) == Some(true) {
@@ -63,7 +63,8 @@ impl Shrinker<'_> {
                 }
             }
         }
-        // `halved_plan` is set only for a long run. Minimizing its thousands of operations would take hours.
+        // Only a long run has a `halved_plan`: an excerpt with fewer faults that still fails. The caller settles for
+        // that plan, because minimizing the run's thousands of operations would take hours.
         if self.halved_plan.is_some() {
             return None;
         }

@@ -18,9 +18,10 @@ impl Host for StoreHost {
     }
 
     fn align_columns(&self, rows: &[Vec<String>]) -> String {
-        results::align_columns("", rows, 0..0)
+        results::align_columns(/* indent */ "", rows, /* right-aligned columns */ 0..0)
     }
 
+    /// Splits a node's raw output into lines of text, as logs show them. Stops at the first read error.
     fn log_lines(&self, output: Box<dyn Read>) -> Box<dyn Iterator<Item = String>> {
         Box::new(logs::LogReader::new(output).map_while(Result::ok).map(|line| line.text))
     }

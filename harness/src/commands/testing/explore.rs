@@ -1,5 +1,6 @@
 //! `schism explore`: coverage-guided fuzzing with random clusters, workloads and faults. An *exploration* (one such
 //! search) keeps its state in a locked directory, so it can be resumed, or split into *shards* for parallel CI jobs.
+//! The seed determines a numbered sequence of runs. A *coverage mark* is a point in the code that a run has reached.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -48,13 +49,13 @@ Exit codes: 0 no bug, 1 a bug, 2 unknown (incomplete runs, few verdicts, or no f
 #[command(mut_arg("seeds", |arg| arg.help(SEEDS_HELP)))]
 #[command(mut_arg("time_limit", |arg| arg.default_value("10m")))]
 pub(crate) struct ExploreArguments {
-    /// Suites to vary: files, or names of embedded ones; if omitted, the bundled store in any configuration
+    /// Suites to vary (files, or names of embedded ones); if omitted, random configurations of the bundled store
     #[arg(value_name = "SUITE")]
     suites: Vec<String>,
     #[command(flatten)]
     execution: ExecutorOptions,
     #[command(flatten)]
-    waive: WaiveOption,
+    waive: WaiveOption, // `--waive` names reasons for an unknown verdict that the user tolerates.
     /// Resume the exploration in this directory; relative paths in its suites start at the working directory
     #[arg(long, value_name = "DIR", conflicts_with_all = ["suites", "seed", "seeds", "nodes", "fault", "bug"])]
     resume: Option<PathBuf>,
@@ -110,10 +111,10 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
     print_error(&format!("explore {name}\nseed    {seed}\npage    {}", report_path.display()));
     let outcome = explorer.execute(&mut state, draw_suite); // `draw_suite` generates a random suite.
     let results = state.results;
-    results.cases(&explorer.directory).into_iter().for_each(|case| reporter.add(case));
+    results.cases(&explorer.directory).into_iter().for_each(|case| reporter.add(case)); // Test cases for CI reports.
     print_text(&format!(
         "\n{}{}\nReport  {}\nResume  {}",
-        results.scope.text(style()),
+        results.scope.text(style()), // What the runs have and have not checked.
         results.text(style()),
         report_path.display(),
         results.resume

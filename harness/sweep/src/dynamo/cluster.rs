@@ -39,18 +39,18 @@ impl DynamoTable {
         subject: &SweepSubject,
         mut values: VariableValues,
     ) -> Result<SweepCluster> {
-        let total: u8 = self.datacentres.iter().sum(); // The option lists each data centre's replicas.
-        let requested = self.n.or((total > 0).then_some(total));
-        // The suite may have a variable `n`, which then sets N.
+        // N comes from the first of these that is given: `-n`, the sum of the replica counts in `--datacentres`, and
+        // the suite's variable `n`. Without any, a built-in target gets the default, and a user's suite keeps its own.
+        let datacentre_sum: u8 = self.datacentres.iter().sum();
+        let requested_n = self.n.or((datacentre_sum > 0).then_some(datacentre_sum));
         let n_variable = subject.variables()?.remove("n");
-        values.extend(
-            requested.filter(|_| n_variable.is_some()).map(|n| ("n".to_owned(), n.to_string())),
-        );
+        let variable_override = requested_n.filter(|_| n_variable.is_some());
+        values.extend(variable_override.map(|n| ("n".to_owned(), n.to_string())));
         let mut suite = subject.parse(&values)?;
         let sets_n_per_keyspace = suite.cluster.supports(Capability::Placement);
         let suite_n = n_variable.and_then(|text| text.parse().ok());
         let n_or_default =
-            requested.or(suite_n).or((!subject.is_user_suite).then_some(DEFAULT_REPLICAS));
+            requested_n.or(suite_n).or((!subject.is_user_suite).then_some(DEFAULT_REPLICAS));
         self.place_nodes(&mut suite, subject, n_or_default.unwrap_or(DEFAULT_REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
@@ -109,14 +109,14 @@ impl DynamoTable {
         let lan = cluster.lan.get_or_insert(default_lan);
         lan.delay = self.delay.unwrap_or(lan.delay);
         lan.tail = self.tail.unwrap_or(lan.tail);
-        lan.tail_shape = self.tail_shape.or(lan.tail_shape);
+        lan.tail_shape = self.tail_shape.or(lan.tail_shape); // The Pareto shape of the random delay.
         ensure!(!lan.delay.is_zero(), "--delay must be above zero");
         ensure!(
             lan.delay.saturating_add(lan.tail) <= MEAN_DELAY_MAX,
             "--delay and --tail add up to at most {MEAN_DELAY_MAX:?}"
         );
         if let Err(error) = lan.validate() {
-            bail!("--{} {}", error.part, error.why);
+            bail!("--{} {}", error.part, error.why); // `part` names the invalid parameter.
         }
         if cluster.datacentres.len() < 2 {
             ensure!(self.wan.is_none(), "--wan needs --datacentres, or a suite that has several");

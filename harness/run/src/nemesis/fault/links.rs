@@ -19,12 +19,13 @@ const PACKET_BITS_MIN: u64 = 66 * 8;
 /// Above this rate limit in bits per second, the time to send a small packet is hidden by the emulator's own overhead.
 /// The limit then shows only in throttled or dropped packets, not in the mean delay.
 const MEASURABLE_RATE_MAX: u64 = 10_000_000;
-/// Lost or altered packets count as the effect of a fault only if its probability × packet count is at least this.
-const EXPECTED_PACKETS_MIN: f64 = 0.01;
+/// If a fault is expected to lose or alter fewer packets than this, we blame any such packet on an overlapping fault.
+const PLAUSIBLE_COUNT_MIN: f64 = 0.01;
 /// An effect counts as certain if it is expected this many times: the chance of none is then one in half a billion.
 const CERTAIN_COUNT_MIN: f64 = 20.0;
 
-/// Records as `evidence` whether the impairment `fault.how` showed on its links between two readings of the counters.
+/// Compares two readings of the counters, and records in `evidence` (the history's account of a fault's effect) whether
+/// the fault took effect on its links. `fault.how` holds the requested delay, probabilities and rate limit.
 pub fn measure_links(
     fault: &ImpairAct,
     before: &LinkStatistics,
@@ -57,7 +58,7 @@ fn named_measurements(sum: &LinkCounters) -> Vec<(&'static str, u64)> {
         ("packets", sum.packets),
         ("packets lost", sum.lost),
         ("packets doubled", sum.duplicated),
-        ("packets overtaken", sum.overtaken),
+        ("packets overtaken", sum.overtaken), // They left after a packet that was sent later.
         ("packets corrupted", sum.corrupted),
         ("packets throttled", sum.throttled),
         ("packets dropped for a full queue", sum.overflowed),
@@ -92,7 +93,7 @@ fn zip_counters(
         delivered: combine(left.delivered, right.delivered),
         delay_us: combine(left.delay_us, right.delay_us),
         overflowed: combine(left.overflowed, right.overflowed),
-        cut: combine(left.cut, right.cut),
+        cut: combine(left.cut, right.cut), // Packets still delayed when a partition cut their link.
         throttled: combine(left.throttled, right.throttled),
     }
 }
@@ -120,7 +121,7 @@ fn shows_impairment(impairment: &Impairment, sum: &LinkCounters) -> bool {
     ];
     // Ignore a count that this fault is very unlikely to have caused: it comes from an overlapping fault.
     let has_affected_packets = probabilities_and_counts.into_iter().any(|(probability, count)| {
-        count > 0 && probability * sum.packets.max(sum.delivered) as f64 >= EXPECTED_PACKETS_MIN
+        count > 0 && probability * sum.packets.max(sum.delivered) as f64 >= PLAUSIBLE_COUNT_MIN
     });
     (was_delayed || was_rate_limited || has_affected_packets)
         && !lacks_expected_effect(impairment, sum)

@@ -26,31 +26,32 @@ use crate::output::{
     FindingsOrigin, Reporter, buffer_stdout, exit_code, failure_text, print_error, print_text,
 };
 
+/// The most characters that are printed of a message that quotes input.
 const MESSAGE_CHARS: usize = 2_000;
 
 /// Checks each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
 /// still checked, and the exit code is [`WRONG_USAGE`].
 pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
     let histories = &arguments.histories;
-    // The reporter collects and saves the results. It must ignore `--json`, because this command prints its own JSON.
+    // `result` holds the output options. The reporter saves the results. It ignores `--json`, as we print the JSON.
     arguments.result.without_json_flag().with_reporter("check", |reporter| {
         arguments.validate().map_err(Failure::usage)?;
         let Some(snapshot_dir) = arguments.snapshot.directory() else {
-            let check = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
-            return arguments.snapshot.with_comparison(FindingsOrigin::SavedHistory, check)(
-                reporter,
-            );
+            let check = |reporter: &mut Reporter| check_histories(histories, arguments, reporter);
+            let check_and_compare =
+                arguments.snapshot.with_comparison(FindingsOrigin::SavedHistory, check);
+            return check_and_compare(reporter);
         };
         snapshot_dir.check_all(
             histories,
             HistorySource::is_single_history,
             reporter,
-            |path, reporter| check_all(&[path.to_owned()], arguments, reporter),
+            |path, reporter| check_histories(&[path.to_owned()], arguments, reporter),
         )
     })
 }
 
-fn check_all(
+fn check_histories(
     paths: &[PathBuf],
     arguments: &CheckArguments,
     reporter: &mut Reporter,
@@ -81,6 +82,7 @@ fn check_all(
     Ok(exit_code(Verdict::worst(checked.iter().map(|result| result.verdict))))
 }
 
+/// Prints the report, or the outcome of checking a certificate (`--verify`), or only stable ids (`--normalized`).
 fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Result<(), Failure> {
     if arguments.verify.is_some() {
         return print_text(&result.verification_text());
@@ -105,6 +107,6 @@ fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a>
         print_error(&message);
     }
     let error = message.strip_prefix("error: ").unwrap_or(&message).to_owned();
-    let empty = HistoryResult::new(path, SelectedFindings::default(), &[]);
+    let empty = HistoryResult::new(path, SelectedFindings::default(), /* waivers */ &[]);
     HistoryResult { error: Some(error), ..empty }
 }

@@ -21,16 +21,16 @@ const SEARCH_DEPTH: usize = 3;
 pub(super) struct HistorySource {
     /// The files to concatenate into one history.
     pub(super) files: Vec<PathBuf>,
-    /// The directory or bundle that the history is from, if schism recorded it.
+    /// If schism recorded the history, its run: a directory, or a *bundle* (an archive of one).
     pub(super) run: Option<RecordedRun>,
-    /// The files that are left out of an etcd *report*: the output of one etcd test, with a directory for each client.
+    /// Unknown, empty or unselected files of an etcd *report*: a test's output, with a directory for each client.
     pub(super) unread: Vec<PathBuf>,
 }
 
 impl HistorySource {
     pub(super) fn find(path: &Path) -> Result<HistorySource> {
         if !path.is_dir() && !RecordedRun::exists_at(path) {
-            let unread = other_client_files(path)?;
+            let unread = other_client_files(path)?; // Empty unless `path` is part of an etcd report.
             return Ok(HistorySource { unread, ..HistorySource::file(path.to_owned()) });
         }
         // The directory of a suite holds many runs, and a link to the newest.
@@ -66,7 +66,7 @@ impl HistorySource {
 
     fn from_schism_run(path: &Path) -> Result<HistorySource, Failure> {
         let run = RecordedRun::open(path, UnpackLocation::TemporaryDirectory)?;
-        run.register_secrets()?;
+        run.register_secrets()?; // From now on, output masks the run's secrets.
         let history = run.directory()?.history();
         Ok(HistorySource { run: Some(run), ..HistorySource::file(history) })
     }
@@ -93,7 +93,7 @@ impl HistorySource {
         }
         let (mut files, mut unread): (Vec<_>, _) =
             client_files(path).into_iter().partition(|file| is_event_file(file));
-        // etcd writes `watch.json` only for a client that has watched, so an empty one has lost its events.
+        // etcd writes `watch.json` only for a client that has watched, so an empty one is damaged. List it as unread.
         let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
         unread.extend(files.extract_if(.., |file| is_watch_file(file) && is_empty(file)));
         // Compressed client files are not read. If a client's writes were left out, others' reads would look wrong.

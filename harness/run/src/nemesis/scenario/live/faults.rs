@@ -1,7 +1,8 @@
 //! Handles the `schism ctl` calls that start and heal faults in a live cluster. Each accepted call is appended as a
 //! step to a *scenario* (a fault script, in `self.round`), so that the session can be replayed. A fault has a *label*
 //! by which the user heals it. It consists of *acts* (single injections), each with a *fault number*. *Bindings* map
-//! selectors such as `leader` to nodes. A handler that returns `CallState::Waiting` is called again later.
+//! selectors such as `leader` to nodes. A handler that returns `CallState::Waiting` is called again later, with the
+//! same `OpenCall`, whose `faults` are the numbers that it has started or healed. A `StepFault` is one act of a step.
 
 use std::fmt::Display;
 
@@ -30,6 +31,7 @@ impl LiveScenario {
         self.describe(/* prefix */ "", &|_| true, scheduler)
     }
 
+    /// Starts `fault`. If the leader had to be looked up again, `new_bindings` holds the result.
     pub(super) async fn start_fault(
         &mut self,
         fault: &FaultStep,
@@ -39,12 +41,14 @@ impl LiveScenario {
     ) -> Result<CallState> {
         let mut fault = self.with_unique_label(fault)?;
         let bindings = new_bindings.clone().unwrap_or_else(|| self.round.bindings.clone());
+        // Use node names where, in a replay with another leader, two selectors could mean the same node.
         fault.resolve_overlapping_selectors(&bindings, &cx.cluster.plan.suite)?;
         let steps =
             [&self.round.scenario.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
         validate_across_steps(&steps, &bindings, &cx.cluster.plan.suite)?;
         // Check the acts before recording anything. Their random choices depend on the step's index, so the preview
-        // must count the steps that we record first: a `sleep`, and an `await: leader` if the bindings are new.
+        // must count the steps that we record first: a `sleep` for the time since the last step, and, with new
+        // bindings, an `await: leader` that makes a replay look up the leader too.
         let steps_before = 1 + usize::from(new_bindings.is_some());
         let acts = self.round.preview_acts(&fault, &bindings, steps_before, &cx.cluster.plan.suite);
         for act in acts? {
@@ -54,7 +58,7 @@ impl LiveScenario {
             if let Some(reason) = cx.scheduler.reason_to_wait(cx.cluster, &planned).await {
                 return Ok(CallState::Waiting(reason));
             }
-            cx.scheduler.bind_to_nodes(cx.cluster, &planned).await.map_err(refusal)?;
+            cx.scheduler.bind_to_nodes(cx.cluster, &planned).await.map_err(refusal)?; // Only checks that it has nodes.
         }
         self.record_sleep_step();
         self.rebind(new_bindings);
@@ -65,7 +69,7 @@ impl LiveScenario {
         self.await_effect(call, cx)
     }
 
-    /// Waits until the call's faults are injected, and until a restart, command or membership change is complete.
+    /// Waits until the call's faults are injected. With `call.awaits_effect`, also waits for restarts or other work.
     pub(super) fn await_effect(
         &self,
         call: &mut OpenCall,
@@ -101,7 +105,7 @@ impl LiveScenario {
     ) -> Result<CallState> {
         if call.faults.is_none() {
             let labels = self.matching_labels(pattern, cx.scheduler)?;
-            let is_selected = |fault: &StepFault| labels.contains(&fault.source.label);
+            let is_selected = |fault: &StepFault| labels.contains(&fault.source.label); // `source` is its step.
             call.answer = self.describe("healed ", &is_selected, cx.scheduler);
             call.faults = Some(self.fault_numbers(&is_selected));
             if !labels.is_empty() {
