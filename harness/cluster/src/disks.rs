@@ -32,8 +32,8 @@ impl Disk<'_> {
     pub fn erase(&mut self) -> Result<DataSize> {
         assert!(!self.node.is_running(), "a node must be stopped before its disk is erased");
         self.node.has_new_disk = true;
-        self.node.has_corrupted_disk = false;
-        self.node.runs_on_corrupt_data = false;
+        self.node.has_corrupted_disk = false; // Set if a fault corrupted the disk and will replace it when it ends.
+        self.node.runs_on_corrupt_data = false; // Set if a fault corrupted a file while the node kept running.
         self.node.may_refuse_data = false;
         self.node.runner.request(MachineRequest::Erase)
     }
@@ -77,6 +77,7 @@ impl Disk<'_> {
 
     /// Discards a random part of a killed node's unsynced writes. Also returns warnings about the simulation's limits.
     pub fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
+        // With `append_holes`, any sector of an append can be lost on its own. `stream` names a random number stream.
         let (seed, append_holes) = (Seed(self.plan.seed), self.plan.suite.cluster.append_holes);
         let stream = format!("power/{fault}/{}", self.node.probe.node.name);
         self.node.runner.request(MachineRequest::LosePower { seed, stream, append_holes })
@@ -102,7 +103,8 @@ impl Disk<'_> {
         self.node.runner.request(MachineRequest::LocateData)
     }
 
-    /// Records that the node has started up. If its disk was erased, makes the files of this first start durable.
+    /// Records that the node has started up. If this was its first start on an erased disk, and `syncs_new_disks` is
+    /// set, makes the files that it has created durable, so that a simulated power loss keeps them.
     pub fn mark_ready(&mut self) -> Result<()> {
         if std::mem::take(&mut self.node.has_new_disk) && self.node.syncs_new_disks {
             let mark_writes_durable = MachineRequest::Settle;
@@ -111,8 +113,8 @@ impl Disk<'_> {
         self.node.runner.request(MachineRequest::MarkReady)
     }
 
-    /// Sets which file operations fail from now on. When this returns, the previous settings have no further effect,
-    /// and `fault_counts` includes all operations that they affected.
+    /// Sets which file operations fail from now on (the request `OrderDisk`). When this returns, the previous settings
+    /// have no further effect, and `fault_counts` includes all operations that they affected.
     pub fn set_faults(&mut self, fault: u64, config: &DiskFaultSettings) -> Result<()> {
         let seed = Seed(self.plan.seed).stream(&format!("disk/{fault}")).random();
         self.node.runner.request(MachineRequest::OrderDisk(DiskFaultSettings { seed, ..*config }))

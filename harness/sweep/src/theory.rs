@@ -1,9 +1,11 @@
 //! Predicts from quorum theory which checkers pass under a given fault, for a keyspace of the bundled store (schism's
-//! own database). A key has N replicas. A read needs R of them and a write W. A sloppy quorum counts other nodes too.
+//! own database). A key has N replicas. A read needs R of them and a write W. A *sloppy* quorum lets other nodes stand
+//! in for unreachable replicas. The prediction for a property is that it `Holds`, `MayBreak`, or surely `Breaks`.
 //!
 //! Strict quorums with R + W > N overlap, so a read sees every completed write. For linearizability, reads must also
 //! write back what they return, and versions must not come from clocks. The conflict policy `register` (the ABD
 //! algorithm) does both. Each of its operations may both read and write, so it needs max(R, W) replicas.
+//! The policy `consensus` (Paxos) is also linearizable. Under `lww`, the write with the latest wall-clock time wins.
 
 use checker::pbs::PartialQuorum;
 use plan::suite::Suite;
@@ -26,10 +28,10 @@ struct KeyspaceUnderFault {
 /// Returns N, R and W of a keyspace of the bundled store in one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let is_bundled_store = cluster.supports(Capability::Placement);
+    let is_bundled_store = cluster.supports(Capability::Placement); // Only it tells which nodes hold a key.
     let is_supported = is_bundled_store && cluster.datacentres.is_empty();
     let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_supported)?;
-    let Keyspace { n, r, w, .. } = *keyspace;
+    let Keyspace { n, r, w, .. } = *keyspace; // `r` and `w` are levels such as `quorum`; `of(n)` gives their count.
     let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|count| count as u32);
     Some(PartialQuorum { replicas, read, write })
 }
@@ -43,7 +45,8 @@ pub(super) fn expected_verdict(
 ) -> Option<Expected> {
     let (quorum, settings) = (quorum(suite, keyspace)?, suite.cluster.keyspaces.get(keyspace)?);
     let entry = suite.workloads.iter().find(|entry| entry.workload.keyspace() == keyspace)?;
-    let is_register = matches!(entry.workload.without_command(), WorkloadSpec::Register(_));
+    let workload = entry.workload.without_command(); // Unwraps a workload that names its own client command.
+    let is_register = matches!(workload, WorkloadSpec::Register(_));
     // The policy `siblings` keeps concurrent values. The rules assume that register workloads never use it, that all
     // others do, and that it has the default kind of version vector (`causality`).
     if is_register == (settings.policy == Policy::Siblings) || !settings.causality.is_default() {
@@ -95,7 +98,7 @@ impl KeyspaceUnderFault {
 
     fn non_overlap_reason(&self) -> Option<&'static str> {
         let sloppy = self.is_sloppy.then_some("sloppy quorums need not overlap");
-        (self.quorum.miss_probability() > 0.0).then_some("R + W ≤ N").or(sloppy)
+        (self.quorum.miss_probability() > 0.0).then_some("R + W ≤ N").or(sloppy) // A read may miss the last write.
     }
 
     /// Returns the expected violation if the fault itself can lose acknowledged writes.

@@ -76,11 +76,11 @@ impl Job {
     /// Runs the process until it exits. If it must stop, `poll_stop` returns why, and whether to use SIGKILL.
     pub(super) fn run(
         &self,
-        options: &[String],
+        extra_arguments: &[String],
         measures_load: bool,
         poll_stop: impl Fn() -> Option<(Cancelled, bool)>,
     ) -> Result<ProcessOutput> {
-        let (started, mut child, mut stop) = (Instant::now(), self.spawn(options)?, None);
+        let (started, mut child, mut cause) = (Instant::now(), self.spawn(extra_arguments)?, None);
         let mut load = measures_load.then(|| ServerLoad::new(child.id()));
         let exit = loop {
             if let Some(load) = &mut load {
@@ -89,8 +89,9 @@ impl Job {
             if let Some(exit) = child.try_wait().context("failed to wait for a run")? {
                 break exit;
             }
-            if let Some((cause, must_kill)) = poll_stop()
-                && (stop.replace(cause).is_none() || must_kill)
+            // SIGTERM is sent only for the first request to stop. SIGKILL is sent whenever it is requested.
+            if let Some((stop_cause, must_kill)) = poll_stop()
+                && (cause.replace(stop_cause).is_none() || must_kill)
             {
                 // The child has not been reaped, so no other process can have reused its pid.
                 let signal = if must_kill { Signal::SIGKILL } else { Signal::SIGTERM };
@@ -99,13 +100,13 @@ impl Job {
             std::thread::sleep(POLL_INTERVAL);
         };
         if exit.code().is_none() {
-            self.wait_for_descendants();
+            self.wait_for_descendants(); // There is no exit code, so a signal has killed the child.
         }
         let had_light_load = load.is_some_and(|load| load.is_light());
-        Ok(ProcessOutput { had_light_load, ..self.read_output(exit, stop, started.elapsed()) })
+        Ok(ProcessOutput { had_light_load, ..self.read_output(exit, cause, started.elapsed()) })
     }
 
-    fn spawn(&self, options: &[String]) -> Result<Child> {
+    fn spawn(&self, extra_arguments: &[String]) -> Result<Child> {
         let program = self.program.clone().map_or_else(std::env::current_exe, Ok);
         let program = program.context("failed to find the schism binary")?;
         let output =
@@ -115,9 +116,9 @@ impl Job {
         // Descendants inherit this lock with the file, so `wait_for_descendants` can tell when all have exited.
         let _ = output.try_lock();
         let mut command = Command::new(&program);
-        command.args(&self.arguments).args(options);
+        command.args(&self.arguments).args(extra_arguments);
         command.arg("--runs").arg(Path::new(".").join(&self.directory));
-        command.env(CHILD_VARIABLE, "1").envs(secrets::for_child());
+        command.env(CHILD_VARIABLE, "1").envs(secrets::for_child()); // Tells the child which secrets to mask.
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
         if self.program.is_some() {
             // With `CARGO` set, the other build would print `cargo run` in the commands that reproduce its runs.

@@ -4,6 +4,8 @@
 //! server. Every node must answer its share too: operations use any free connection, so latencies hide a dead node.
 //! Most problems are *gaps* in the evidence: they make the verdict unknown, not invalid. A `Recording` holds a step's
 //! raw measurements, and `Step` summarizes them. A `Period` is the time before, during or after the faults or spike.
+//! A step with neither has only `Period::Before`, and no `timeline`. The *generator* sends operations on a schedule,
+//! and *sheds* (never sends) those for which no connection has room. `service_times` has one entry for each answer.
 
 use checker::{Reason, Undecided};
 use plan::fault::FaultTag;
@@ -65,7 +67,7 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
     let timeline = recording.timeline.as_ref()?;
     let is_limited = |period| has_error_limit(benchmark, period);
     let must_recover = benchmark.thresholds.iter().any(Threshold::is_recovery_limit);
-    let missing = recording.troubles.missing;
+    let missing = recording.troubles.missing; // The number of reads that found no record.
     let detail = if timeline.fails_before() && !is_limited(Period::Before) {
         "over 1% of the operations failed or were shed before the first fault or spike".to_owned()
     } else if timeline.fails_at_end() && !is_limited(Period::After) && !must_recover {
@@ -81,7 +83,7 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
     Some(Reason::FailedOperations.because(detail + &error.unwrap_or_default()))
 }
 
-/// Reports a kind of operation that never succeeded, however rare it is in the mix.
+/// Reports a kind of operation that never succeeded, however rare. `has_succeeded` is `None` if none has ended.
 fn never_successful_kind(recording: &Recording) -> Option<Undecided> {
     let kind = recording.has_succeeded.iter().position(|succeeded| *succeeded == Some(false))?;
     let error = recording.troubles.first_error.as_deref().unwrap_or("a mismatch");
@@ -89,7 +91,7 @@ fn never_successful_kind(recording: &Recording) -> Option<Undecided> {
     (recording.service_times.count() > 0).then(|| Reason::OperationUnused.because(detail))
 }
 
-/// Reports a node that stopped answering for good. Its requests are recorded with only a lower bound of their latency.
+/// Reports a node that stopped answering for good. `lower_bounds` counts its requests, whose latency is unknown.
 fn silent_node(benchmark: &Benchmark, recording: &Recording) -> Option<Undecided> {
     let is_silent = recording.estimates.lower_bounds > 0 && recording.service_times.count() > 0;
     (is_silent && !may_lose_members(benchmark))

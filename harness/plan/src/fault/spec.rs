@@ -37,7 +37,8 @@ impl FaultSpec {
         self.0.describe()
     }
 
-    /// Returns the tags of the entry's kind and options. A scenario (a script of faults) also has those of its steps.
+    /// Returns the entry's *tags*: properties such as `ChangesMembers`, which follow from its kind and options. A
+    /// scenario (a script of faults) also has those of its steps. Affecting links to clients adds `CLIENT_LINK_TAGS`.
     pub(crate) fn tags(&self) -> Vec<FaultTag> {
         let OptionsInfo { mut tags, affects_client_links, .. } = self.describe();
         tags.extend(self.0.info().tags);
@@ -65,7 +66,8 @@ impl FaultSpec {
         let options_path = &[path, &[info.name.into()]].concat();
         info.node_selection.validate(&self.common(), options_path)?;
         // Replace selectors such as `leader` by node names, and then let the kind of fault validate its own options.
-        ResolvedSpec::new(self, suite, None, options_path)?.spec.0.validate(suite, options_path)?;
+        let resolved = ResolvedSpec::new(self, suite, /* rng */ None, options_path)?;
+        resolved.spec.0.validate(suite, options_path)?;
         self.timing().validate(suite, options_path)
     }
 
@@ -94,16 +96,15 @@ impl FaultSpec {
         self.0.options_mut().selectors_mut()
     }
 
-    /// Whether the fault picks its nodes at random. If so, the run may replace a picked node that has not joined yet.
+    /// Whether the fault picks its nodes at random. If so, the run swaps a node that has not joined for a member.
     pub fn targets_random_nodes(&self) -> bool {
         // `peers` lists only the other ends of links, not the nodes that the fault targets.
-        let names_none = || {
-            self.clone()
-                .selectors_mut()
-                .iter()
-                .all(|(key, list)| *key == "peers" || list.is_empty())
+        let names_no_node = || {
+            let mut spec = self.clone();
+            spec.selectors_mut().iter().all(|(key, list)| *key == "peers" || list.is_empty())
         };
-        !self.changes_members() && self.describe().targets_random_nodes.unwrap_or_else(names_none)
+        !self.changes_members()
+            && self.describe().targets_random_nodes.unwrap_or_else(names_no_node)
     }
 
     /// Randomly chooses the acts for one occurrence of the fault. *Requires* selectors resolved to node names.

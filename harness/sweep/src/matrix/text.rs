@@ -10,6 +10,7 @@ use results::sweep::Expected;
 use crate::prediction::Prediction;
 use crate::{Cell, CellTally, Grid};
 
+const ALL_KEYSPACES: Option<&str> = None;
 const MISMATCH_MARK: &str = "!!";
 const LEGEND: &str =
     "✓ held, ✗ violated, ? unknown, ~ no prediction, · not run; !! not as predicted";
@@ -19,8 +20,8 @@ pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
     let columns = grid.faults.iter().map(|fault| fault.name.as_str());
     let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
     for row in grid.cells.iter().enumerate().collect_vec().chunks(grid.faults.len()) {
-        if row.iter().any(|(number, _)| tallies.contains_key(number)) {
-            let cells = row.iter().map(|(number, cell)| format_cell(cell, tallies.get(number)));
+        if row.iter().any(|(index, _)| tallies.contains_key(index)) {
+            let cells = row.iter().map(|(index, cell)| format_cell(cell, tallies.get(index)));
             lines.push([row[0].1.configuration.clone()].into_iter().chain(cells).collect());
         }
     }
@@ -69,7 +70,7 @@ pub fn describe_mismatches(tally: &CellTally<'_>) -> Vec<String> {
             }
         };
         let property = match prediction.property.as_str() {
-            "" => "every property",
+            "" => "every property", // A prediction that names no property applies to all.
             property => property,
         };
         Some(format!("{MISMATCH_MARK} {}: {property} was {result}", tally.cell.title()))
@@ -79,8 +80,9 @@ pub fn describe_mismatches(tally: &CellTally<'_>) -> Vec<String> {
 
 fn first_violation(tally: &CellTally<'_>, prediction: &Prediction) -> Option<String> {
     tally.runs.iter().find_map(|(seed, run)| {
+        let mut single_checkers = prediction.checkers.chunks(1); // `verdict` takes a slice of checkers.
         let checker =
-            prediction.checkers.chunks(1).find(|it| run.verdict(None, it) == Verdict::Invalid)?;
+            single_checkers.find(|it| run.verdict(ALL_KEYSPACES, it) == Verdict::Invalid)?;
         Some(format!("{} found a violation with seed {seed}", checker[0]))
     })
 }
@@ -103,7 +105,8 @@ pub(super) fn progress_line(tally: &CellTally<'_>) -> String {
 fn format_run_count(tally: &CellTally<'_>) -> String {
     let runs = format!("{} {}", tally.run_count(), pluralize("run", tally.run_count()));
     let inconclusive = tally.runs.values().filter(|run| {
-        tally.cell.predictions.iter().any(|it| run.verdict(None, &it.checkers) == Verdict::Unknown)
+        let mut predictions = tally.cell.predictions.iter();
+        predictions.any(|it| run.verdict(ALL_KEYSPACES, &it.checkers) == Verdict::Unknown)
     });
     match inconclusive.count() {
         0 => runs,

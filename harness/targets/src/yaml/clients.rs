@@ -18,7 +18,7 @@ use workloads::{Login, LoginDriver, Protocol};
 
 use super::{ReadyMadeTarget, YamlTarget};
 
-/// The placeholder for a target without a client. Users then connect their own, as under `schism up`.
+/// The placeholder for a target without a client. That suffices for `schism up`, where users bring their own.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
 
 macro_rules! files {
@@ -35,37 +35,38 @@ static CLIENTS_VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
 /// PyMySQL needs its `rsa` extra to send a password to MySQL 8 or later without TLS. MariaDB does not require it.
 const PYMYSQL_WITH_RSA: &str = "'pymysql[rsa]'";
 
-fn runs_in_python(script: &str) -> bool {
+fn python_script_succeeds(script: &str) -> bool {
     let output = Command::new("python3").args(["-c", script]).output();
     output.is_ok_and(|output| output.status.success())
 }
 
-/// Whether `target` uses `{{clients}}` outside its `client` key. The `Debug` text is searched to cover all templates.
-pub(super) fn uses_python_clients(target: &ReadyMadeTarget) -> bool {
+/// Whether `built_in` uses `{{clients}}` outside its `client` key. The `Debug` text is searched to cover all templates.
+pub(super) fn uses_python_clients(built_in: &ReadyMadeTarget) -> bool {
     CLIENTS_VARIABLE
-        .is_match(&format!("{:?}", Description { client: None, ..target.description() }))
+        .is_match(&format!("{:?}", Description { client: None, ..built_in.description() }))
 }
 
 /// Returns the shell-quoted pip package that the target's client needs, or `None` if it is installed.
-pub fn missing_python_package(target: &ReadyMadeTarget) -> Option<&'static str> {
-    missing_package(target, /* needs_rsa */ target.name == "mysql")
+pub fn missing_python_package(built_in: &ReadyMadeTarget) -> Option<&'static str> {
+    missing_package(built_in, /* needs_rsa */ built_in.name == "mysql")
 }
 
-fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static str> {
-    let package = target.python_package?;
+fn missing_package(built_in: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static str> {
+    let package = built_in.python_package?;
     let module = package.trim_end_matches("-driver"); // `cassandra-driver` is imported as `cassandra`.
     let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");
-    let is_present = runs_in_python(&script);
+    let is_present = python_script_succeeds(&script);
     if package != "pymysql" {
         return (!is_present).then_some(package);
     }
-    let is_complete = is_present && (!needs_rsa || runs_in_python("import cryptography"));
+    let is_complete = is_present && (!needs_rsa || python_script_succeeds("import cryptography"));
     (!is_complete).then_some(PYMYSQL_WITH_RSA)
 }
 
 impl YamlTarget {
     pub(super) fn require_client(&self, suite: &Suite) -> ValidationResult {
-        // A workload with operations of its own may also bring a client (`connector`) for them.
+        // A `Load` is an entry of the suite's `workloads`. One that defines its own operations may also bring a client
+        // (`connector`) for them. Only its existence matters here, so it is given an empty list of node addresses.
         let needs_client = |entry: &Load| {
             entry.workload.build().own_operations().and_then(|own| own.connector(&[])).is_none()
         };
@@ -82,17 +83,17 @@ impl YamlTarget {
         let Protocol::Command(argv) = &self.client else { return None };
         let [python, file, ..] = &argv[..] else { return None };
         let is_built_in = python == "python3" && CLIENTS_VARIABLE.is_match(file);
-        let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
+        let name = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
         let has_password = self.description.login.as_ref().is_some_and(LoginSpec::has_password);
-        missing_package(registry::find_ready_made(target)?, has_password && !self.runs_mariadb())
+        missing_package(registry::find_ready_made(name)?, has_password && !self.runs_mariadb())
     }
 
     /// Whether the server is MariaDB, judged by its image or program. Debian's `mysqld` is a link to `mariadbd`.
     fn runs_mariadb(&self) -> bool {
-        self.role_descriptions.iter().chain([&self.description]).any(|target| {
-            let path = target.program.as_ref().and_then(|name| find_program(name.as_ref()));
+        self.role_descriptions.iter().chain([&self.description]).any(|description| {
+            let path = description.program.as_ref().and_then(|name| find_program(name.as_ref()));
             let path = path.and_then(|path| path.canonicalize().ok());
-            let name = target.image.clone().or(path.map(|path| path.display().to_string()));
+            let name = description.image.clone().or(path.map(|path| path.display().to_string()));
             name.is_some_and(|name| name.contains("mariadb"))
         })
     }

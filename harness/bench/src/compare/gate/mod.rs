@@ -4,6 +4,8 @@
 //! has a *step* for each request rate. A metric passes if its whole confidence interval is within the tolerance, and
 //! fails if all of it is beyond. Otherwise the gate reports a *gap*: a reason for an unknown verdict. The user can
 //! accept a gap with a *waiver*. The number of rounds is fixed, because stopping early would add bias.
+//! A *ruling* says whether a check failed, and sorts the gaps into `undecided`, `waived` and `not_checked`. The last
+//! lists what the benchmark did not ask for (`Gap::scope`), and does not affect the verdict.
 //!
 //! Source: Schuirmann, "A Comparison of the Two One-Sided Tests Procedure and the Power Approach", 1987.
 
@@ -42,12 +44,13 @@ struct MetricTolerance {
 impl GateRounds<'_> {
     /// Returns the verdict. Compares metrics only if load and machine were alike, or a waiver accepts the difference.
     pub fn evaluate(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
-        let [before, after] = [self.baseline, self.candidate].map(BenchRound::gate_conditions);
-        let gaps = conditions::gaps(&before, &after, self.are_paired).into_iter();
-        let mut conclusion =
+        let [baseline, candidate] =
+            [self.baseline, self.candidate].map(BenchRound::gate_conditions);
+        let gaps = conditions::gaps(&baseline, &candidate, self.are_paired).into_iter();
+        let mut findings =
             BenchChecks { checks: self.threshold_checks(), gaps: gaps.map(Gap::from).collect() };
         let is_compared = !self.baseline.is_empty()
-            && !conditions::are_incomparable(&conclusion.ruling(waivers).undecided);
+            && !conditions::are_incomparable(&findings.ruling(waivers).undecided);
         let metric_tolerances = self.metric_tolerances(tolerances);
         // Bonferroni correction: all metrics together have the probability `ALPHA` of a wrong conclusion.
         let confidence = 1.0 - ALPHA / metric_tolerances.len() as f64;
@@ -55,16 +58,16 @@ impl GateRounds<'_> {
         let mut metrics = metric_tolerances.iter().copied().map(measure).collect_vec();
         if is_compared {
             for (tolerance, measured) in metric_tolerances.iter().zip(&mut metrics) {
-                conclusion.extend(self.decide(*tolerance, measured, confidence, waivers));
+                findings.extend(self.decide(*tolerance, measured, confidence, waivers));
             }
-            conclusion.extend(conditions::check_error_rates(&before, &after));
+            findings.extend(conditions::check_error_rates(&baseline, &candidate));
         }
         let not_checked =
             self.candidate.iter().flat_map(|round| &round.bench.ruling.not_checked).unique();
-        conclusion.gaps.extend(not_checked.map(Gap::scope));
-        let mut gate = Gate::new(info, self.candidate.len(), conclusion.ruling(waivers));
-        gate.ruling.waived.extend(conditions::waived(&before, &after));
-        (gate.checks, gate.metrics) = (conclusion.checks, metrics);
+        findings.gaps.extend(not_checked.map(Gap::scope));
+        let mut gate = Gate::new(info, self.candidate.len(), findings.ruling(waivers));
+        gate.ruling.waived.extend(conditions::waived(&baseline, &candidate)); // Gaps waived in single rounds.
+        (gate.checks, gate.metrics) = (findings.checks, metrics);
         gate
     }
 
@@ -91,6 +94,7 @@ impl GateRounds<'_> {
         checks.map(|check| Check { summary: with_round(check), ..check.clone() }).collect()
     }
 
+    /// Compares one metric of both sides. `delays` says whether it includes the time that the load generator was late.
     fn measure(
         &self,
         MetricTolerance { step, metric, percent }: MetricTolerance,

@@ -10,7 +10,8 @@ use plan::targets::Capability;
 
 use super::{Evidence, FaultContext, FaultProgress, Healed, Nemesis};
 
-/// Wraps the nemesis (injector) of a fault that affects the disks of `nodes`, and checks its effect when it ends.
+/// Wraps the nemesis (injector) of a fault that affects the disks of `nodes`, and checks its effect when it ends:
+/// in `heal` if that restarts no node, in `measure` once restarted nodes answer, or in `give_up` if they do not.
 pub(super) struct DiskFaultVerifier {
     pub(super) nemesis: Box<dyn Nemesis>,
     pub(super) nodes: Vec<String>,
@@ -18,17 +19,19 @@ pub(super) struct DiskFaultVerifier {
 
 impl DiskFaultVerifier {
     /// Marks the fault as ineffective in two cases: a restarted node read back a file from outside `{{data}}`, or none
-    /// of the nodes keeps its data in `{{data}}`. A node may make such a read later, so it stays in `watched_disks`.
+    /// of the nodes keeps its data in `{{data}}`. The read may also come later, so the other nodes are added to
+    /// `watched_disks`, which `off_disk::find_late_outside_read` checks again.
     fn verify(&self, cluster: &mut Cluster, evidence: &mut Evidence) -> Result<()> {
-        let mut misses = Vec::new();
+        let mut miss_reasons = Vec::new();
         for node in &self.nodes {
-            // Both `written_*` are files outside `{{data}}`; `written_instead` implies that the data never changed.
+            // `written_elsewhere` is the largest file outside `{{data}}` that the server changed while serving.
+            // `written_instead` is also such a file, but is set only if nothing in `{{data}}` changed in that time.
             let DataLocation { is_disk_used, written_elsewhere, written_instead, recovered_from } =
                 cluster.disk(node)?.locate_data()?;
             if let Some(file) = recovered_from {
                 cluster.watched_disks.remove(node);
-                evidence
-                    .note(FaultWindow::NOT_COMPLETE, describe_outside_read(cluster, node, &file));
+                let why = describe_outside_read(cluster, node, &file);
+                evidence.note(FaultWindow::NOT_COMPLETE, why); // Reports that the fault could not do its whole job.
                 evidence.set_effective(false);
                 continue;
             }
@@ -37,21 +40,21 @@ impl DiskFaultVerifier {
                 remedy(cluster, node, written_instead.as_deref().or(written_elsewhere.as_deref()));
             if !is_disk_used && (written_elsewhere.is_some() || !has_storage_role(cluster)?) {
                 let instead = written_elsewhere.map_or_default(|it| format!(", but wrote {it}"));
-                misses.push(format!(
+                miss_reasons.push(format!(
                     "{node} had written nothing to {{{{data}}}} except logs, PID or configuration files{instead}; \
                      {remedy}. For a server without files, use `kill`"
                 ));
             } else if let Some(file) = written_instead
                 && !has_storage_role(cluster)?
             {
-                misses.push(format!("{node} changed nothing in {{{{data}}}} while it served, but wrote {file}; {remedy}"));
+                miss_reasons.push(format!("{node} changed nothing in {{{{data}}}} while it served, but wrote {file}; {remedy}"));
             } else if let Some(file) = written_elsewhere {
                 evidence.note_unchecked(&format!(
                     "disk faults did not reach files outside {{{{data}}}}, such as {file}"
                 ));
             }
         }
-        if let Some(why) = misses.first().filter(|_| misses.len() == self.nodes.len()) {
+        if let Some(why) = miss_reasons.first().filter(|_| miss_reasons.len() == self.nodes.len()) {
             evidence.note(FaultWindow::REASON, why);
             evidence.set_effective(false);
         }
@@ -75,7 +78,8 @@ fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
 impl Nemesis for DiskFaultVerifier {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.finish_restarts(&self.nodes).await?;
-        // Skip the check for the bundled store: it injects disk faults in its own file layer, so they always hit data.
+        // The check needs the harness to see the node's `FileOperations`. It does not for the bundled store, which
+        // injects disk faults in its own file layer, so that they always hit its data.
         if !cx.cluster.plan.suite.cluster.supports(Capability::FileOperations) {
             self.nodes.clear();
         }

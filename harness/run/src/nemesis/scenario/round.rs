@@ -29,7 +29,7 @@ use crate::nemesis::{FaultScheduler, unplanned_fault};
 pub(super) enum RoundState {
     Waiting,
     Completed,
-    Abandoned(String),
+    Abandoned(String), // A step was impossible. The text says which one, and why.
 }
 
 /// The error of a step that is impossible with the nodes of this round. It ends the round, but the run continues.
@@ -45,12 +45,12 @@ impl From<ValidationError> for ImpossibleStep {
 
 pub(super) struct ScenarioRound {
     /// The index of the scenario among the suite's faults.
-    entry: usize,
+    fault_index: usize,
     round_number: usize,
     pub(super) scenario: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
     shuffled_nodes: Vec<String>,
-    /// The nodes that selectors stand for. They pick from `bindings.order`, which is empty until `try_bind` succeeds.
+    /// The nodes that selectors stand for. They pick from its `ranked_nodes`, empty until `try_bind` succeeds.
     pub(super) bindings: NodeBindings,
     leader_query: LeaderQuery,
     step_index: usize,
@@ -59,7 +59,7 @@ pub(super) struct ScenarioRound {
     sleep_fraction: f64,
     /// Watches for the event that the next `await` step waits for.
     listener: Option<TriggerListener>,
-    pub(super) faults: Vec<StepFault>,
+    pub(super) faults: Vec<StepFault>, // The faults that steps have drawn, and that have not ended yet.
     /// The numbers of the faults that have ended, by a `stop` step or because their duration was over.
     pub(super) stopped_faults: Vec<u64>,
 }
@@ -67,21 +67,21 @@ pub(super) struct ScenarioRound {
 /// A fault that a step has drawn. The times in `planned` are relative to `drawn_at`.
 pub(super) struct StepFault {
     step_index: usize,
-    pub(super) source: FaultStep,
+    pub(super) source: FaultStep, // The `start` step that drew it.
     pub(super) planned: PlannedFault,
     drawn_at: Instant,
     pub(super) has_begun: bool,
 }
 
 impl ScenarioRound {
-    pub(super) fn new(entry: usize, scenario: Arc<ScenarioAct>, round_number: usize) -> Self {
+    pub(super) fn new(fault_index: usize, scenario: Arc<ScenarioAct>, round_number: usize) -> Self {
         let seed_round = scenario.round.unwrap_or(round_number); // A scenario can repeat one round's random choices.
         let mut rng = Seed(scenario.seed).stream(&format!("round/{seed_round}"));
         let (bindings, leader_query, listener, faults, stopped_faults) = Default::default();
         let (step_started_at, sleep_fraction) = (Instant::now(), rng.random());
         ScenarioRound {
             shuffled_nodes: shuffled(&scenario.nodes, &mut rng),
-            entry,
+            fault_index,
             round_number,
             scenario,
             rng,
@@ -353,7 +353,7 @@ impl ScenarioRound {
             self.faults.push(StepFault {
                 step_index: self.step_index,
                 source: source.clone(),
-                planned: unplanned_fault(fault, self.entry, after, lasting, act),
+                planned: unplanned_fault(fault, self.fault_index, after, lasting, act),
                 drawn_at: Instant::now(),
                 has_begun: false,
             });

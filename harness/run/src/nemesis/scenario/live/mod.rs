@@ -32,14 +32,14 @@ use crate::nemesis::control::{CallError, ControlAnswer, Responder, StepRequest};
 
 /// Idle time without an active fault is cut to this length in the recording.
 const IDLE_MAX: Duration = Duration::from_secs(10);
-/// How long a fault that does not target the leader waits to learn who leads.
+/// How long a fault that does not target the leader waits to learn who leads, which later steps may need.
 const OPTIONAL_LEADER_TIMEOUT: Duration = Duration::from_millis(500);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(1);
 
 pub(crate) struct LiveScenario {
     round: ScenarioRound,
     calls: Vec<OpenCall>,
-    /// The time up to which the recorded steps cover the session.
+    /// The steps recorded so far, including their sleeps, account for the time up to this instant.
     recorded_until: Instant,
     /// When a fault was last seen to be active.
     last_active: Instant,
@@ -56,13 +56,13 @@ struct OpenCall {
     responder: Responder,
     arrived_at: Instant,
     timeout: Duration,
-    /// Whether the reply is delayed until restarted nodes answer, and commands and membership changes have ended.
+    /// Whether the reply is delayed until restarted nodes answer, and `command` faults and membership changes end.
     awaits_effect: bool,
     leader_query: LeaderQuery,
     listener: Option<TriggerListener>, // Watches for the event that an `await` step waits for.
     /// The numbers of the faults that the call has started or stopped. `None` until it has done so.
     faults: Option<Vec<u64>>,
-    answer: ControlAnswer,
+    answer: ControlAnswer, // The reply as built so far. It is sent when the call is done.
 }
 
 enum CallState {
@@ -75,7 +75,7 @@ impl LiveScenario {
     pub(crate) fn new(scenario: ScenarioAct, cluster: &Cluster) -> LiveScenario {
         let (fault_index, round_number) = (0, 0);
         let mut round = ScenarioRound::new(fault_index, Arc::new(scenario), round_number);
-        round.bindings = round.bind_among_members(&[], cluster);
+        round.bindings = round.bind_among_members(/* steps */ &[], cluster);
         LiveScenario {
             round,
             calls: Vec::new(),
