@@ -1,4 +1,5 @@
 //! Validates a suite's options for the bundled store (schism's own Dynamo-style database) before any node starts.
+//! A *sloppy* quorum also counts fallback nodes. The policy `siblings` keeps concurrent writes side by side.
 
 use std::time::Duration;
 
@@ -41,7 +42,7 @@ pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
             "must be at least 1",
         ));
     }
-    validate_weights(suite, &cluster.weights, yaml_path!["cluster", "weights"])?;
+    validate_weights(suite, &cluster.weights, yaml_path!["cluster", "weights"])?; // Each node's share of the keys.
     for (name, keyspace) in &cluster.keyspaces {
         if name.is_empty() || name.contains(':') {
             let message =
@@ -55,13 +56,14 @@ pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
     }
     validate_atomicity(suite)?;
     validate_expiry(suite)?;
-    let quorum_check = Configuration::initial(suite).check();
+    let quorum_check = Configuration::initial(suite).check(); // Checks that N, R and W fit the initial members.
     quorum_check.map_err(|reason| reason.into_validation_error(yaml_path!["cluster", "keyspaces"]))
 }
 
 /// Rejects the workload option `expiry` (keys with a time to live) on a keyspace that does not support it.
 fn validate_expiry(suite: &Suite) -> Result<(), ValidationError> {
     for entry in &suite.workloads {
+        // `without_command` unwraps a workload that has an external command attached.
         if let WorkloadSpec::Register(options) = entry.workload.without_command()
             && options.expiry
             && let Some(keyspace) = suite.cluster.keyspaces.get(&options.keyspace)
@@ -85,7 +87,7 @@ fn validate_atomicity(suite: &Suite) -> Result<(), ValidationError> {
             Datatype::Register => info.operations.contains(&Function::Cas),
             other => matches!(other, Datatype::Counter | Datatype::Lock),
         };
-        // A single node needs no consensus, unless the policy `siblings` keeps concurrent writes side by side.
+        // A single node needs no consensus, unless its policy is `siblings`.
         let is_atomic = suite.cluster.keyspaces.get(info.keyspace).is_none_or(|keyspace| {
             keyspace.policy == Policy::Consensus
                 || (suite.cluster.nodes == 1 && keyspace.policy != Policy::Siblings)

@@ -1,6 +1,7 @@
 //! Builds a cluster from a plan: creates the network, asks the target for each node's `Launch` (command, environment
-//! and files), writes those files, and mounts container images. `life_cycle` then starts the processes.
-//! *Support* nodes receive no faults. *Spares* join later. A `NodeProbe` has a node's addresses and queries its state.
+//! and files), writes those files, and mounts container images. The module `life_cycle` then starts the processes.
+//! *Support* nodes run auxiliary services, and receive no faults. *Spares* are nodes that join the cluster later.
+//! A `NodeProbe` has a node's addresses and queries its state. `Links` is the network with its active faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -58,13 +59,13 @@ impl Cluster {
         let mut cluster = Cluster {
             links,
             nodes: BTreeMap::new(),
-            all_groups: plan.suite.all_groups().into(),
+            all_groups: plan.suite.all_groups().into(), // The nodes grouped by role, including support nodes.
             target: plan.suite.cluster.target(),
             hosts_file: String::new(),
             plan: Arc::new(plan.clone()),
-            groups: plan.suite.tested_groups().into(),
+            groups: plan.suite.tested_groups().into(), // Only the groups of the nodes under test.
             timeouts: plan.suite.timeouts,
-            watched_disks: BTreeSet::new(),
+            watched_disks: BTreeSet::new(), // The nodes that have had a disk fault.
             disk_space: DiskSpaceWatch::new(directory.path()),
         };
         let mut launches = Vec::new();
@@ -78,6 +79,7 @@ impl Cluster {
         let members = plan.suite.member_names();
         let is_local = !matches!(cluster.links.network, Network::Hosts(_));
         for (mut probe, mut launch) in launches {
+            // A target with an *inspector* can show its internal state. Ask it to make the node log its events.
             if records_events && let Some(inspector) = probe.target.inspector() {
                 launch.environment.extend(inspector.recording_environment(&probe.node, is_local));
             }

@@ -1,6 +1,7 @@
 //! The `slow-start` fault: kills a node, and slows down its next start by pausing and resuming it in turns.
 //!
 //! The node accepts connections but hardly answers, so its peers consider it up long before it has recovered.
+//! `cx.evidence` records whether the fault took effect, for the run's report.
 
 use std::slice::from_ref;
 
@@ -26,7 +27,7 @@ impl Fault for SlowStart {
             resumed, so that it listens long before it answers.",
         evidence: "how often it was seen stopped",
         example: "slow-start: { every: 4s, lasting: 1s }",
-        tags: &[FaultTag::ReservesNodes],
+        tags: &[FaultTag::ReservesNodes], // No other fault that controls processes may use the same node.
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("slow start", 1, "every: 1s, lasting: 800ms")],
         ..FaultInfo::DEFAULT
@@ -50,7 +51,7 @@ impl SlowStart {
         if self.is_paused {
             cx.cluster.resume(&self.node).await?;
         } else if cx.cluster.pause(&self.node).await?.is_some() {
-            self.pause_count += 1;
+            self.pause_count += 1; // `pause` returns `None` if the process has already exited.
         }
         self.is_paused = !self.is_paused;
         cx.evidence.set_effective(self.pause_count > 0);
@@ -63,7 +64,7 @@ impl SlowStart {
 impl Nemesis for SlowStart {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exits = cx.cluster.kill(from_ref(&self.node)).await?;
-        self.has_killed = exits.values().any(Option::is_some);
+        self.has_killed = exits.values().any(Option::is_some); // A node that was already down has no exit status.
         if self.has_killed {
             cx.cluster.restart(from_ref(&self.node)).await?;
         }
@@ -77,9 +78,9 @@ impl Nemesis for SlowStart {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_killed {
             cx.evidence.note("after its restart", NOT_RUNNING);
-            return Ok(Healed::Over);
+            return Ok(Healed::Over); // There is nothing to wait for.
         }
         cx.cluster.resume(&self.node).await?;
-        Ok(Healed::Started(vec![self.node.clone()]))
+        Ok(Healed::Started(vec![self.node.clone()])) // The scheduler now waits until the node answers.
     }
 }

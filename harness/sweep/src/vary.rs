@@ -47,12 +47,12 @@ pub fn vary(
     variations: &[Variation],
     faults: &FaultSelection,
 ) -> Result<Grid> {
-    let keeps_suite_faults = faults.kinds.is_empty();
+    let keeps_suite_faults = faults.kinds.is_empty(); // `kinds` holds `--fault`, and `lasting` the faults' duration.
     ensure!(
         !keeps_suite_faults || faults.lasting.is_none(),
         "with a suite, --lasting needs --fault"
     );
-    let rows = variants(file, text, variations)?;
+    let rows = row_suites(file, text, variations)?;
     let targets = rows.iter().map(|row| row.suite.cluster.target()).collect_vec();
     let columns = faults.columns(/* defaults */ &[], &targets)?;
     let mut grid = Grid::default();
@@ -60,42 +60,43 @@ pub fn vary(
         let row = heading(&name, &suite.about);
         for (fault, column) in &columns {
             let suite = Suite {
-                suite: grid.next_cell_name(&name, fault),
+                suite: grid.next_cell_name(&name, fault), // The field `suite` is the suite's name.
                 phases: Phases {
                     warm_up: column.phases.warm_up.max(suite.phases.warm_up),
                     quiesce: column.phases.quiesce.max(suite.phases.quiesce),
                     ..column.phases
                 },
-                swarm: column.swarm,
+                swarm: column.swarm, // Whether each seed injects only a random subset of the faults.
                 faults: column.faults.clone(),
                 ..suite.clone()
             };
             validate(&suite).map_err(|error| anyhow!("--fault does not fit {name}: {error}"))?;
+            // `preset` is the predefined fault of the column, from which the sweep predicts the cell's verdicts.
             grid.push(&row, &heading(fault, &column.about), suite).preset = column.preset;
         }
         if keeps_suite_faults {
-            let column = if suite.faults.is_empty() {
+            let column_heading = if suite.faults.is_empty() {
                 heading("none", "The suite has no faults.")
             } else {
                 heading("suite faults", &format!("The faults and phases of {file}."))
             };
-            let suite = Suite { suite: grid.next_cell_name(&name, &column.name), ..suite };
-            grid.push(&row, &column, suite);
+            let suite = Suite { suite: grid.next_cell_name(&name, &column_heading.name), ..suite };
+            grid.push(&row, &column_heading, suite);
         }
     }
     ensure_distinct_rows(&grid)?;
     Ok(grid)
 }
 
-fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<RowSuite>> {
+fn row_suites(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<RowSuite>> {
     if let Some(name) = variations.iter().map(|variation| &variation.name).duplicates().next() {
         bail!("--vary names `{name}` twice; list its values once, separated by commas");
     }
-    let rows = variations.iter().map(|it| it.values.len()).fold(1, usize::saturating_mul);
-    ensure!(rows <= ROWS_MAX, "--vary gives {rows} combinations; the limit is {ROWS_MAX}");
+    let count = variations.iter().map(|it| it.values.len()).fold(1, usize::saturating_mul);
+    ensure!(count <= ROWS_MAX, "--vary gives {count} combinations; the limit is {ROWS_MAX}");
     let axes =
         variations.iter().map(|it| it.values.iter().map(|value| (it.name.clone(), value.clone())));
-    let variants = axes.multi_cartesian_product().map(|values| {
+    let row_suites = axes.multi_cartesian_product().map(|values| {
         let name = values.iter().map(|(name, value)| format!("{name}={value}")).join(" ");
         let mut suite =
             Suite::parse_with(file, text, &values.into_iter().collect()).map_err(|error| {
@@ -106,13 +107,13 @@ fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<RowS
         suite.known_failures.clear();
         Ok(RowSuite { name: if name.is_empty() { suite.suite.clone() } else { name }, suite })
     });
-    variants.collect()
+    row_suites.collect()
 }
 
 /// Fails if two rows have the same suite, because the sweep would compare a configuration with itself.
 fn ensure_distinct_rows(grid: &Grid) -> Result<()> {
     let mut rows: Vec<RowSuite> = Vec::new();
-    let first_column = grid.cells.iter().step_by(grid.faults.len());
+    let first_column = grid.cells.iter().step_by(grid.faults.len()); // `faults` has one entry per column.
     for cell in first_column {
         let suite = Suite { suite: String::new(), about: String::new(), ..cell.suite.clone() };
         if let Some(equal) = rows.iter().find(|row| row.suite == suite) {

@@ -2,6 +2,7 @@
 //!
 //! Cells are matched by name. A cell has few runs, so only large differences in it are significant. To find smaller
 //! ones, we also compare the geometric means over all cells. Arrays of two hold the *sides* `[before, after]`.
+//! The *conditions* of a run are its load, machine and verdict. A *gap* is a reason why the comparison is undecided.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -32,27 +33,27 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     });
     let pairs: Vec<(String, [&Cell; 2])> = pairs.collect();
     ensure!(!pairs.is_empty(), "the sweeps have no configuration and fault in common");
-    let mut sides = Vec::new();
+    let mut cell_runs = Vec::new(); // For each entry of `pairs`, the runs of both sides.
     for (_, [old, new]) in &pairs {
-        sides.push([read_cell(roots[0], old)?, read_cell(roots[1], new)?]);
+        cell_runs.push([read_cell(roots[0], old)?, read_cell(roots[1], new)?]);
     }
     // `ALPHA` is the accepted false positive rate. Half of it goes to the means, and the cells share the other half.
-    let [old, new] = [0, 1].map(|side| geometric_means(&sides, side));
-    let are_runs_paired = false; // The two sweeps did not take turns, one run each.
-    let mut comparison = Comparison::with_alpha(&old, &new, are_runs_paired, ALPHA / 2.0);
+    let [old_mean, new_mean] = [0, 1].map(|side| geometric_means(&cell_runs, side));
+    let are_runs_paired = false; // Runs are paired only if the two sides ran alternately, which sweeps do not.
+    let mut comparison = Comparison::with_alpha(&old_mean, &new_mean, are_runs_paired, ALPHA / 2.0);
     comparison.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
-    comparison.gaps = undecided_reasons([&before, &after], &pairs, &sides);
+    comparison.gaps = undecided_reasons([&before, &after], &pairs, &cell_runs);
     // The user can *waive* a reason for an unknown verdict, which means to accept it. List the waivers of both sides.
     let [old, new] = [0, 1]
-        .map(|side| sides.iter().flat_map(|pair| pair[side].conditions()).collect::<Vec<_>>());
+        .map(|side| cell_runs.iter().flat_map(|pair| pair[side].conditions()).collect::<Vec<_>>());
     comparison.waived = conditions::waived(&old, &new);
     let alpha = ALPHA / 2.0 / pairs.len() as f64;
-    for ((name, cells), [old, new]) in pairs.iter().zip(&sides) {
+    for ((name, cells), [old, new]) in pairs.iter().zip(&cell_runs) {
         comparison.properties.extend(property_changes(name, *cells, roots, alpha));
         let metrics = Comparison::with_alpha(old, new, are_runs_paired, alpha).metrics.into_iter();
-        for mut metric in metrics.filter(|metric| metric.change != Difference::None) {
-            metric.metric.subject = format!("{name}: {}", metric.metric.subject);
-            comparison.metrics.push(metric);
+        for mut row in metrics.filter(|metric| metric.change != Difference::None) {
+            row.metric.subject = format!("{name}: {}", row.metric.subject); // The subject is what was measured.
+            comparison.metrics.push(row);
         }
     }
     Ok(comparison)
@@ -63,9 +64,9 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
 fn undecided_reasons(
     sweeps: [&Sweep; 2],
     pairs: &[(String, [&Cell; 2])],
-    sides: &[[ComparisonSide; 2]],
+    cell_runs: &[[ComparisonSide; 2]],
 ) -> Vec<Undecided> {
-    let load_mismatch = pairs.iter().zip(sides).find_map(|((name, _), [old, new])| {
+    let load_mismatch = pairs.iter().zip(cell_runs).find_map(|((name, _), [old, new])| {
         let gap = conditions::load_mismatch(&old.conditions(), &new.conditions())?;
         Some(gap.preceded_by(&format!("{name}: ")))
     });
@@ -102,11 +103,11 @@ fn read_cell(root: &Path, cell: &Cell) -> Result<ComparisonSide> {
 
 /// Returns one synthetic run per seed, whose metrics are geometric means over the cells. `side` is 0 (before) or 1.
 fn geometric_means(cells: &[[ComparisonSide; 2]], side: usize) -> ComparisonSide {
-    let seeds = cells.iter().map(|sides| sides[side].runs.len()).min().unwrap_or(0);
-    let runs = (0..seeds).map(|seed| {
+    let seed_count = cells.iter().map(|sides| sides[side].runs.len()).min().unwrap_or(0);
+    let runs = (0..seed_count).map(|seed_index| {
         let mut logarithms = BTreeMap::<&ComparedMetric, Vec<f64>>::new();
         for sides in cells {
-            let metrics = sides[side].runs[seed].metrics.iter();
+            let metrics = sides[side].runs[seed_index].metrics.iter();
             let is_common = |metric| sides.iter().all(|runs| runs.values(metric).is_some());
             for (metric, value) in metrics.filter(|&(metric, _)| is_common(metric)) {
                 logarithms.entry(metric).or_default().push(value.ln());

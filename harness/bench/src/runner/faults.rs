@@ -65,6 +65,7 @@ impl Observer for FaultEventForwarder {
                 let name = format!("{kind} {}", fault.nodes.join(",")).trim_end().to_owned();
                 FaultEvent::Begin { number: fault.number, name, at }
             }
+            // A fault's end has two events: `Invoke` when healing is requested, and `Info` once it is done.
             Some(fault) if event.kind == Kind::Info => FaultEvent::End { number: fault.number, at },
             _ if Phase::from_event(event).is_some_and(|phase| phase.name == Phase::WARM_UP) => {
                 FaultEvent::Start
@@ -80,8 +81,8 @@ impl Observer for FaultEventForwarder {
 pub(super) struct FaultRun<'r> {
     pub(super) plan: &'r Plan,
     pub(super) directory: &'r RunDirectory,
-    pub(super) journal: &'r Journal,
-    pub(super) clients: &'r Clients,
+    pub(super) journal: &'r Journal, // The log of node events, such as starts and exits.
+    pub(super) clients: &'r Clients, // A run needs this for the nodes' addresses, even without workloads.
 }
 
 impl FaultRun<'_> {
@@ -97,14 +98,14 @@ impl FaultRun<'_> {
         let (sender, events) = mpsc::unbounded_channel();
         let channels = NemesisChannels { loaded, events };
         let measurement = session.start_generator(servers, Some(channels));
+        // `supervise_during` awaits its argument, and meanwhile applies the restart policies of nodes that exit.
         if cluster.supervise_during(records_loaded).await?.is_err() {
-            // The generator ended before it had stored its records, so its result holds the reason.
-            return measurement.await;
+            return measurement.await; // The generator ended before it stored its records. Its result says why.
         }
-        let metric_scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
+        let metric_scrapers = marks::MetricScrapers::start(&plan.suite, &cluster); // They poll the nodes' metrics.
         let leader_watch = cluster.watch_leaders();
         let clock = RunClock::start();
-        journal.record_origin(clock.started_at().into_std(), clock.wall_start);
+        journal.record_origin(clock.started_at().into_std(), clock.wall_start); // When the history begins.
         let recorder = Recorder::create(&directory.history(), clock)?;
         let forwarder = Arc::new(Mutex::new(FaultEventForwarder(sender)));
         recorder.add_observer(Arc::<Mutex<FaultEventForwarder>>::downgrade(&forwarder));

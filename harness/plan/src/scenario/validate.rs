@@ -15,9 +15,9 @@ pub fn validate(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Va
     for (index, step) in steps.iter().enumerate() {
         let path = yaml_path!["steps", index];
         validate_step(step, &mut bindings, &mut active, suite)
-            .map_err(|error| error.within(path))?;
+            .map_err(|error| error.within(path))?; // Puts `steps[index]` in front of the error's path.
         if *step == ScenarioStep::Await(Trigger::Leader) {
-            // The leader may have changed, so the remaining steps get fresh bindings. Only `new-leader` keeps its node.
+            // The leader may have changed, so bind all selectors afresh for the remaining steps, except `new-leader`.
             let fresh = super::initial_bindings(&steps[index + 1..], bindings.all_nodes, suite);
             bindings = NodeBindings { new_leader: bindings.new_leader, ..fresh };
         }
@@ -45,16 +45,17 @@ pub fn validate_step<'s>(
     active: &mut Vec<&'s str>,
     suite: &Suite,
 ) -> ValidationResult {
-    let step_path = &[]; // Errors point at the step itself, so their YAML path is empty. The caller adds the prefix.
-    let invalid = |why: &str| ValidationError::at(step_path, why);
-    // No cluster runs yet, so we pretend that the first node of `bindings.order` leads, and the second is elected next.
+    let no_path = &[]; // Errors point at the step itself. The caller puts the step's YAML path in front.
+    let invalid = |why: &str| ValidationError::at(no_path, why);
+    // No cluster runs yet, so we pretend that the first node of `ranked_nodes` leads, and the second is elected next.
     let second_node =
         |nodes: &[String]| nodes.get(1).cloned().ok_or(invalid("needs a second node"));
     if step.needs_leader() {
-        require_leader(suite, step_path)?;
+        require_leader(suite, no_path)?;
     }
     if let Some(selection) = step.selection() {
-        selection.nodes(bindings, suite).map_err(|error| error.truncated_to(step_path))?;
+        // The step names nodes, so check that they can be selected. An error's path is cut back to the step.
+        selection.nodes(bindings, suite).map_err(|error| error.truncated_to(no_path))?;
     }
     match step {
         ScenarioStep::Start(fault) => {
@@ -73,9 +74,9 @@ pub fn validate_step<'s>(
         ScenarioStep::Await(Trigger::NewLeader) => {
             bindings.new_leader = Some(second_node(&bindings.ranked_nodes)?);
         }
-        ScenarioStep::Await(Trigger::LeaderOf(role)) => drop(suite.nodes_of_role(role, step_path)?),
+        ScenarioStep::Await(Trigger::LeaderOf(role)) => drop(suite.nodes_of_role(role, no_path)?), // Checks the role.
         ScenarioStep::Await(Trigger::NewLeaderOf(role)) => {
-            bindings.new_leader = Some(second_node(&suite.nodes_of_role(role, step_path)?)?);
+            bindings.new_leader = Some(second_node(&suite.nodes_of_role(role, no_path)?)?);
         }
         ScenarioStep::Await(Trigger::Log { pattern, .. }) => {
             Regex::new(pattern)

@@ -1,4 +1,5 @@
 //! Parses the YAML of a test definition into a valid [`Suite`], with its secrets and variables filled in.
+//! The YAML holds no secret itself, but a *reference* to the environment variable that has its value.
 
 use super::validate::validate_with_optional_workloads;
 use super::variables::{self, VariableValues};
@@ -17,7 +18,7 @@ impl Suite {
         text: &str,
         values: &VariableValues,
     ) -> Result<Suite, SuiteError> {
-        Suite::parse_checked(name, text, values, validate)
+        Suite::parse_and_validate(name, text, values, validate)
     }
 
     /// Parses a suite that may lack workloads, with `values` in place of the defaults of its variables.
@@ -26,16 +27,16 @@ impl Suite {
         text: &str,
         values: &VariableValues,
     ) -> Result<Suite, SuiteError> {
-        Suite::parse_checked(name, text, values, validate_with_optional_workloads)
+        Suite::parse_and_validate(name, text, values, validate_with_optional_workloads)
     }
 
-    fn parse_checked(
+    fn parse_and_validate(
         name: &str,
         text: &str,
         values: &VariableValues,
-        validate_core: fn(&Suite) -> ValidationResult,
+        validate_suite: fn(&Suite) -> ValidationResult,
     ) -> Result<Suite, SuiteError> {
-        // `references` are environment variables with secrets. `register` masks them in output; `resolve` inserts them.
+        // `register` has the secrets masked in all output. `resolve` replaces each reference with its secret.
         references::register(Some(name), text);
         let resolved = references::resolve(text, yaml::BYTES_MAX);
         let expanded = &*variables::expand(name, &resolved, &references::resolve_values(values))?;
@@ -48,16 +49,16 @@ impl Suite {
         suite.unset_defaults(); // A key that is set to its default must behave like an absent key.
         // `schism up` prints keyspace names with a prefix. Accept `known-failures` entries that were copied from it.
         known_failures::strip_keyspace_prefixes(&mut suite);
-        validate_core(&suite)
+        validate_suite(&suite)
             .and_then(|()| known_failures::validate(&suite))
-            .and_then(|()| local_reads::validate(&suite))
-            .and_then(|()| suite.validate_election_deadline())
+            .and_then(|()| local_reads::validate(&suite)) // Can one node's own copy be read, if a check needs that?
+            .and_then(|()| suite.validate_election_deadline()) // Can `must-elect-within` be checked on this target?
             .map_err(|error| SuiteError::semantic(name, expanded, error))?;
-        suite.cluster.unset_defaults_of_target();
+        suite.cluster.unset_defaults_of_target(); // Like `unset_defaults`, for defaults that depend on the target.
         // Drop the optional faults that need a capability which the target lacks.
         suite.faults =
             suite.faults.iter().filter(|fault| !fault.is_skipped(&suite)).cloned().collect();
-        references::exempt_names_from_masking(&suite);
+        references::exempt_names_from_masking(&suite); // Suite and node names stay visible even if they equal a secret.
         Ok(suite)
     }
 }

@@ -1,5 +1,6 @@
 //! Follows up a bug that `schism explore` has found, in two steps. First the failing plan is replayed to measure how
-//! often the bug recurs. If it recurs in most replays, the plan is then shrunk.
+//! often the bug recurs. If it recurs in most replays, the plan is then *shrunk*: cut down to the operations and
+//! faults that the bug needs. `Bug::smallest` summarizes the result, and `Bug::repeat` is the command to reproduce it.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +23,7 @@ pub(super) enum FollowUp {
     Replayed(Replays),
     /// A summary of the shrunk plan: its operations and faults.
     Shrunk(String),
-    NotShrunk(String),
+    NotShrunk(String), // Holds the reason.
 }
 
 impl FollowUp {
@@ -57,7 +58,7 @@ impl FollowUp {
 
 /// Returns the command that reproduces `bug`. Its paths are valid in the current working directory.
 pub(super) fn repro_command(bug: &Bug, explorer: &Explorer) -> String {
-    // The file alone proves nothing, because `schism shrink` may have written it for another anomaly of the run.
+    // `smallest.yaml` may exist although this bug was not shrunk, if `schism shrink` wrote it for another anomaly.
     let directory = explorer.directory.join(&bug.directory);
     let is_shrunk = bug.is_shrunk() && directory.join(SMALLEST_PLAN_FILE).exists();
     let plan = if is_shrunk { SMALLEST_PLAN_FILE } else { "plan.yaml" };
@@ -67,7 +68,7 @@ pub(super) fn repro_command(bug: &Bug, explorer: &Explorer) -> String {
 
 /// Returns what identifies the bug in other runs: the signature of the first anomaly in the run that found it.
 fn signature(bug: &Bug) -> &Signature {
-    &bug.first_run[0].symptom.signature
+    &bug.first_run[0].symptom.signature // `first_run` lists the anomalies of that run, with this bug's own first.
 }
 
 /// Whether more than half of the replays reproduced the bug (`shown` out of `of`).
@@ -79,7 +80,7 @@ fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.directory.join(&bug.directory))?;
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
     // Replay one at a time. Parallel replays would slow the exploration's other runs, which have deadlines.
-    let (executor, times) = (explorer.run_executor(), 1);
+    let (executor, times) = (explorer.run_executor(), 1); // This executor has the limits of the exploration's own runs.
     let replay = |_| executor.count_anomaly(&plan, signature(bug), times, &scratch);
     let shown = (0..REPLAYS).map(replay).sum::<Result<usize>>()?;
     Ok(FollowUp::Replayed(Replays { shown, of: REPLAYS }))
@@ -87,7 +88,7 @@ fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
 
 fn shrink_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.directory.join(&bug.directory))?;
-    let shrink = ShrinkOptions {
+    let options = ShrinkOptions {
         runs_per_candidate: REPLAYS,
         was_replayed: true,
         deadline: Instant::now() + SHRINK_BUDGET,
@@ -96,6 +97,6 @@ fn shrink_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
         executor: explorer.executor.clone(),
     };
     let wanted = AnomalyFilter { checker: None, signature: Some(signature(bug)) };
-    let plan = shrink.run(read_plan(&run.plan())?, &run, wanted, &|_| {})?.plan;
+    let plan = options.run(read_plan(&run.plan())?, &run, wanted, /* progress */ &|_| {})?.plan;
     Ok(FollowUp::Shrunk(format!("to {}, {}", describe_operations(&plan), describe_faults(&plan))))
 }

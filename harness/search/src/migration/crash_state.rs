@@ -6,7 +6,7 @@ use checker::notes::CrashState;
 use checker::{Finding, History, Verdict};
 use crash::SavedCause;
 
-/// Whether `history` has the `CrashState` event that marks the restart. Without it, it cannot be checked again.
+/// Whether `history` can be checked again. That needs the `CrashState` event, which marks the restart.
 pub fn can_be_rechecked(history: &History) -> bool {
     history.has_note::<CrashState>()
 }
@@ -18,5 +18,5 @@ pub fn findings(directory: &Path, saved: Vec<Finding>) -> Vec<Finding> {
         return saved;
     }
     let cause = SavedCause::read(directory);
-    vec![cause.finding(&Some(cause.symptom()))]
+    vec![cause.finding(&Some(cause.symptom()))] // The symptom is how the restart failed. `None` would mean success.
 }

@@ -10,11 +10,13 @@ use crate::options::read_plan;
 
 #[derive(Debug, Args)]
 pub(crate) struct GuestArguments {
-    /// Use relays instead of namespaces
+    /// Connect the nodes through TCP proxies (relays) instead of network namespaces
     #[arg(long)]
     relays: bool,
 }
 
+/// Runs the plan in the run directory that the host has prepared, and returns the exit code. Fails outside a guest, or
+/// if an environment variable that should hold one of the suite's secrets is unset.
 pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
     let run_directory = vm::guest::enter().map_err(Failure::usage)?;
     let plan = read_plan(&run_directory.plan())?;

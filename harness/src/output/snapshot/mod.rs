@@ -22,13 +22,13 @@ const HEADING: &str = "Snapshot";
 
 #[derive(Debug, Default, Args)]
 pub(crate) struct SnapshotOptions {
-    /// Compare the findings with this file, or with one for each history or run in DIR/; exit with 0 if they match, and else with 1
+    /// Compare the findings with those in FILE, or in DIR/ (a file per history or run); exit with 1 if they differ
     #[arg(id = "snapshot", long = "snapshot", value_name = "FILE|DIR/", help_heading = HEADING)]
     pub(crate) file: Option<PathBuf>,
-    /// Accept the findings, and write them there
+    /// Save the current findings as the new snapshot
     #[arg(long, requires = "snapshot", help_heading = HEADING)]
     update_snapshot: bool,
-    /// full: with counterexamples (default for histories); outline: stable for live runs
+    /// full: with counterexamples (default for histories); outline: only verdict and anomaly kinds (default for runs)
     #[arg(long, value_enum, value_name = "FORM", hide_possible_values = true, requires = "snapshot", help_heading = HEADING)]
     pub(crate) snapshot_form: Option<SnapshotForm>,
 }
@@ -41,7 +41,7 @@ pub(crate) enum FindingsOrigin {
 }
 
 struct SnapshotComparison {
-    verdict: Verdict,
+    verdict: Verdict, // `Valid` if the snapshot matched or was updated, and otherwise `Invalid`.
     message: String,
     /// The diff between the snapshot and the findings.
     details: String,
@@ -53,9 +53,9 @@ struct SnapshotComparison {
 
 impl SnapshotComparison {
     fn text(&self) -> String {
-        let gaps = self.not_checked.join("; ");
-        let gaps = if gaps.is_empty() { gaps } else { format!(" Not checked: {gaps}.") };
-        let result = format!("{}{}{gaps}", self.details, self.message);
+        let list = self.not_checked.join("; ");
+        let not_checked = if list.is_empty() { list } else { format!(" Not checked: {list}.") };
+        let result = format!("{}{}{not_checked}", self.details, self.message);
         itertools::join([&result].into_iter().chain(&self.waived), "\n")
     }
 
@@ -63,7 +63,7 @@ impl SnapshotComparison {
     fn apply_to(&self, run: &mut Run) {
         if self.verdict == Verdict::Valid && !run.status.is_success() {
             run.status = if run.status == Status::Unknown { Status::Passed } else { Status::Known };
-            run.fingerprint = None;
+            run.fingerprint = None; // The fingerprint groups runs that failed in the same way.
             run.message.clone_from(&self.message);
         }
     }
@@ -95,8 +95,8 @@ impl SnapshotOptions {
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
         let file = SnapshotFile::open(path).map_err(Failure::usage)?;
-        let earlier_run_count = reporter.recorder.invocation.runs.len();
-        reporter.collected = Some(CollectedFindings::default());
+        let earlier_run_count = reporter.recorder.invocation.runs.len(); // The runs that were reported before `work`.
+        reporter.collected = Some(CollectedFindings::default()); // Makes the reporter keep the findings of `work`.
         let result = work(reporter);
         let collected = reporter.collected.take().unwrap_or_default();
         let is_complete = result.as_ref().is_ok_and(|&code| {
@@ -107,7 +107,7 @@ impl SnapshotOptions {
         });
         let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
         let is_match = matches!(comparison, Some(Ok(SnapshotComparison { is_match: true, .. })));
-        console::end_buffering(!is_match)?;
+        console::end_buffering(/* should_print */ !is_match)?;
         let code = result?;
         let Some(comparison) = comparison.transpose()? else {
             print_error("note: the snapshot was not compared, because the result is incomplete");

@@ -2,6 +2,7 @@
 //! *scenario* (a script of faults and waits, repeated in rounds) as its only fault, and plans the exploration's first
 //! runs. A suite *implies* a scenario if it has all the faults that the scenario uses. `Choices` makes the random
 //! decisions for one variant, each under a name. A `Recipe` fixes some of these decisions in advance.
+//! The `SearchSpace` describes all the variants that an exploration may draw.
 
 use std::time::Duration;
 
@@ -20,18 +21,22 @@ use super::{Choices, Recipe, SearchSpace, clients, implied, parse_entry};
 const RARE_OPERATION: &str = "rare file operation";
 const RARE_OPERATIONS_MAX: u64 = 12;
 /// The first runs try each n up to this, to crash at every step of replacing a file. That takes up to five rare
-/// operations. One more is needed, because a batch of frequent operations, such as appends, also counts as a rare one.
+/// operations. One more is needed, because every 32 frequent operations, such as appends, also count as one towards n.
 const INITIAL_RARE_OPERATIONS: u64 = 6;
 /// The key distributions of the first runs on a leaderless target, one per run. None has a single hot key, because
 /// later writes to it would hide a lost write. Most bugs of such targets show without that contention.
+/// "short-lived" is a few keys that are soon replaced, "many" is dozens, and "cold" is hundreds that are seldom used.
 const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
 /// Returns the scenarios that `suite` can run on `nodes`. An empty `nodes` means all nodes.
 pub fn applicable(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
-    built_in(suite, nodes).into_iter().filter(|fault| faults::can_add(suite, &fault.spec)).collect()
+    all_scenarios(suite, nodes)
+        .into_iter()
+        .filter(|fault| faults::can_add(suite, &fault.spec))
+        .collect()
 }
 
-fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
+fn all_scenarios(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     // A lightweight server restarts and detects failures within a second. Others need longer for each round.
     let lasting = if suite.cluster.target().info.is_lightweight { "6s" } else { "25s" };
     let candidates = BUILT_IN_SCENARIOS.keys().map(|name| {
@@ -57,7 +62,7 @@ pub(super) fn implied_by(
     original: &Suite,
     suite: &Suite,
 ) -> Vec<FaultCandidate> {
-    let mut candidates = built_in(suite, /* all nodes */ &[]);
+    let mut candidates = all_scenarios(suite, /* all nodes */ &[]);
     candidates.retain(|fault| skip_reason(space, original, suite, &fault.spec).is_none());
     candidates
 }
@@ -88,7 +93,7 @@ pub(super) fn add_adapted(
         choices.choose("scenario", candidates.iter().map(|fault| (&fault.label, fault)));
     let lasting = spec.timing().lasting.max(time_for_failovers(original));
     let mut steps = BUILT_IN_SCENARIOS[label].clone();
-    // A wait for client operations gets a timeout, so that a round ends even at a low rate.
+    // A wait for client operations gets a timeout somewhat below `lasting`, so that a round ends even at a low rate.
     for step in &mut steps {
         if let ScenarioStep::Await(Trigger::Operations { at_most, .. }) = step {
             at_most.get_or_insert(lasting * 4 / 5);
@@ -105,7 +110,7 @@ pub(super) fn add_adapted(
         && !steps.iter().any(ScenarioStep::needs_leader)
         && choices.one_in("aims at the leader", 2)
     {
-        // This step makes the scenario's selector `first` mean the leader, and `second` a follower.
+        // In half of the variants, wait for a leader. The node that the steps call `first` is then that leader.
         steps.insert(0, ScenarioStep::Await(Trigger::Leader));
     }
     let [lasting, overtime] = [lasting, lasting * 2].map(|time| format!("{}ms", time.as_millis()));
@@ -113,7 +118,7 @@ pub(super) fn add_adapted(
         "name": label, "steps": steps, "repeat": true,
         "at": "0s", "lasting": lasting, "overtime": overtime, // Extra time to finish the first round.
     });
-    pin_clients(suite);
+    pin_clients(suite); // Keep each client on one node, even if that node loses its leadership.
     suite.phases.faults = Duration::ZERO; // The phase then lasts as long as the scenario.
     *suite = faults::with_fault(suite, parse_entry(json!({ "scenario": options })));
 }
@@ -168,7 +173,7 @@ impl InitialRuns {
             local.cluster.hosts.clear();
             let with_fuse = SearchSpace { lacks_fuse: false, ..space.clone() };
             let mut supported = Vec::new();
-            for FaultCandidate { label, spec, .. } in built_in(&base, &[]) {
+            for FaultCandidate { label, spec, .. } in all_scenarios(&base, &[]) {
                 match skip_reason(space, suite, &base, &spec) {
                     Some(why) => {
                         runs.messages.push(format!("skips   {label}: {why}"));

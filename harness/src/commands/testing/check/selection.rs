@@ -46,6 +46,7 @@ pub(super) fn check(
         return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
     };
     let plan = run.load_plan_for_check()?;
+    // The flag `--run-checkers` permits executing the external checker commands that the plan names.
     let mut findings = run.recheck(&plan, history, arguments.run_checkers, &settings.budget)?;
     // A measurement, such as staleness, has no verdict, so the user may add one that the plan lacks. Quorum sizes from
     // the command line change the expected staleness, so with them we measure again in any case.
@@ -65,9 +66,9 @@ fn check_with_inferred_checkers(
     settings: &CheckSettings,
 ) -> Result<Vec<Finding>> {
     let checkers = checker::for_history(history, settings);
-    let has_bank = checkers.iter().any(|checker| checker.name() == Property::Bank.name());
-    if !settings.bank.is_unknown() && !has_bank {
-        bail!(BANK_OPTIONS_ERROR);
+    let checks_bank = checkers.iter().any(|checker| checker.name() == Property::Bank.name());
+    if !settings.bank.is_unknown() && !checks_bank {
+        bail!(BANK_OPTIONS_ERROR); // The user gave the bank's total or accounts, but the history is not of a bank.
     }
     Ok(checker::check_all(history, &checkers))
 }
@@ -78,7 +79,9 @@ fn check_named(
     settings: &CheckSettings,
 ) -> Vec<Finding> {
     // These two checkers search for a valid order of operations and may use up the time limit, so they run last.
-    properties.sort_by_key(|kind| matches!(kind, Property::Linearizability | Property::Sequential));
+    properties.sort_by_key(|it| matches!(it, Property::Linearizability | Property::Sequential));
+    // A property may imply an extra checker: linearizability of an etcd history also needs a model of etcd.
+    // `applied_to` picks the meaning that fits the history: for transactions, `causal` is an isolation level.
     let implied = properties.iter().filter_map(|&named| implied_checker(history, named, settings));
     let named = properties.iter().map(|property| property.applied_to(history).checker(settings));
     let checkers: Vec<_> = implied.chain(named).collect();

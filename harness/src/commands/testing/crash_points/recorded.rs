@@ -14,8 +14,8 @@ use crate::output::{
     Reporter, command_line, exit_code, print_error, print_with_report_path, style,
 };
 
-/// Searches with each seed, and returns the exit code. Returns `None` if the subject does not work on a copy of its
-/// files. The caller must then test it by really killing it, which the crate `crash` calls *live runs*.
+/// Searches with each seed, and returns the exit code. Returns `None` if the subject restarts on its own files but not
+/// on a copy of them, which this search needs. The caller must then test it by really killing it (*live runs*).
 pub(super) fn search(
     arguments: &CrashPointsArguments,
     executor: &Executor,
@@ -29,7 +29,7 @@ pub(super) fn search(
     let search_seeds = || {
         let search = Search::new(options, executor)?;
         for seed in seeds.iter() {
-            let was_stopped = executor.is_stopped();
+            let was_stopped = executor.is_stopped(); // After a stop, one more seed records what was left unchecked.
             search.run(&subject_for_seed(seed)?, seed, time_per_seed)?;
             // Stop at the first violation, unless `--snapshot` must compare the findings of all seeds with saved ones.
             if was_stopped || search.has_violation() && !arguments.snapshot.is_given() {
@@ -43,9 +43,10 @@ pub(super) fn search(
             print_error(&format!("note: {error}"));
             return Ok(None);
         }
-        result => result.map_err(classify_error)?,
+        result => result.map_err(classify_error)?, // An error is either wrong usage or a harness failure.
     };
     let unexpected = [report.unlisted()]; // The violations that are not in the suite's `known-failures`.
+    // `known` counts the matches of each entry of `known-failures`. `cases` are the test cases for the JUnit report.
     reporter.keep_for_snapshot(&unexpected, report.known().as_ref(), report.is_incomplete());
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
     let report_path = output_dir.join("report.html");
@@ -60,5 +61,5 @@ pub(super) fn search(
 
 /// The entry point of a worker process, which checks crash states for its parent.
 pub(crate) fn worker() -> Result<u8, Failure> {
-    crash::serve(server::open).map(|()| 0).map_err(classify_error)
+    crash::serve(server::open).map(|()| 0).map_err(classify_error) // `open` prepares the plan's server as the subject.
 }
