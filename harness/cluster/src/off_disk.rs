@@ -8,12 +8,13 @@ use super::Cluster;
 const DEFAULT_REMEDY: &str =
     "keep the server's data in {{data}}, or in an image set `volume` to its directory";
 
-/// Checks the nodes that had a disk fault for an outside read after the fault healed, and returns the message for one.
-/// A read is that late if a node loads data on demand, or has no health check and so seems ready before it has loaded.
+/// Returns an error message if a node that had a disk fault has read data from outside its data directory since. The
+/// check at the end of the fault can miss such a read: a node may load its data on demand, or may have no health check
+/// and so seem ready before it has loaded anything.
 pub fn find_late_outside_read(cluster: &mut Cluster) -> Result<Option<String>> {
     for node in cluster.watched_disks.clone() {
-        if let Some(file) = cluster.disk(&node)?.locate_data()?.recovered_from {
-            return Ok(Some(describe_outside_read(cluster, &node, &file)));
+        if let Some(outside_file) = cluster.disk(&node)?.locate_data()?.recovered_from {
+            return Ok(Some(describe_outside_read(cluster, &node, &outside_file)));
         }
     }
     Ok(None)
@@ -28,8 +29,8 @@ pub fn describe_outside_read(cluster: &mut Cluster, node: &str, file: &str) -> S
     )
 }
 
-/// Returns advice on moving the data of `node` into its data directory. A known `stray_file` makes it more specific.
-pub fn remedy(cluster: &mut Cluster, node: &str, stray_file: Option<&str>) -> String {
-    let specific = stray_file.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
-    specific.unwrap_or_else(|| DEFAULT_REMEDY.to_owned())
+/// Returns advice on moving the data of `node` into its data directory. A known `outside_file` makes it more specific.
+pub fn remedy(cluster: &mut Cluster, node: &str, outside_file: Option<&str>) -> String {
+    let advice = outside_file.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
+    advice.unwrap_or_else(|| DEFAULT_REMEDY.to_owned())
 }

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::prelude::*;
 
-const RETRY_PAUSE: Duration = Duration::from_millis(250);
+const UNDO_RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// If `run` fails and its node exits within this time, the exit is attributed to the command.
 const EXIT_DELAY_MAX: Duration = Duration::from_secs(1);
 /// How much of a command's output the history keeps.
@@ -31,8 +31,8 @@ fault_options! {
         /// Instead of `run`: one of the target's `actions`, or `any`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         action: Option<String>,
-        /// Runs after `run`, and must exit with 0 for the fault to count, unless the node exits under `may-exit`;
-        /// default: none.
+        /// Command that confirms the effect of `run` by exiting with 0. A node's exit that `may-exit` allows also
+        /// confirms it; default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         evidence: Vec<String>,
         /// Runs at the end, and is retried for `timeouts.startup`; default: none.
@@ -61,7 +61,7 @@ pub struct CommandAct {
     may_exit: bool,
 }
 
-impl_affected!(CommandAct.nodes);
+impl_affected!(CommandAct.nodes); // Tells the planner that this field lists the nodes that the act affects.
 
 impl CommandSpec {
     /// Returns the commands to choose from: `run`, or else the target's predefined commands that `action` names.
@@ -96,7 +96,7 @@ type Outcomes = Vec<(String, Result<String>)>;
 pub struct Command {
     act: CommandAct,
     stage: Stage,
-    is_ending: bool,
+    is_heal_requested: bool,
     /// At most one task, which runs the commands of the current stage. Dropping the task kills the commands.
     task: JoinSet<Outcomes>,
     /// The nodes on which `run` has succeeded.
@@ -109,12 +109,12 @@ pub struct Command {
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Stage {
-    Running,
+    RunningCommand,
     CheckingEvidence,
-    Active,
+    AwaitingHeal,
     Undoing,
     #[default]
-    Over,
+    Finished,
 }
 
 impl Fault for Command {
@@ -186,7 +186,7 @@ impl Command {
         for node in cx.cluster.node_contexts(nodes) {
             let [run, evidence, undo] = self.act.render(&Templates::for_node(&node))?;
             let (command, timeout, retry_for) = match stage {
-                Stage::Running => {
+                Stage::RunningCommand => {
                     (run, timeout.saturating_add(self.act.extra_time), Duration::ZERO)
                 }
                 Stage::CheckingEvidence => (evidence, timeout, Duration::ZERO),
@@ -208,7 +208,7 @@ impl Command {
     /// Records the results of the current stage, and enters the next one.
     fn advance(&mut self, outcomes: &Outcomes, cx: &mut FaultContext<'_>) -> Result<()> {
         let key = match self.stage {
-            Stage::Running => "command",
+            Stage::RunningCommand => "command",
             Stage::CheckingEvidence => "evidence command",
             _ => "undo command",
         };
@@ -223,10 +223,10 @@ impl Command {
                 let why = format!("`undo` for {node} {}", describe(result));
                 cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
             }
-            self.stage = Stage::Over;
+            self.stage = Stage::Finished;
             return Ok(());
         }
-        if self.stage == Stage::Running {
+        if self.stage == Stage::RunningCommand {
             self.run_ended_at = Some(Instant::now());
             self.succeeded_nodes.clone_from(&succeeded);
             if !self.act.evidence.is_empty() && !succeeded.is_empty() {
@@ -237,7 +237,7 @@ impl Command {
             cx.evidence.note_unchecked("a `command` on all its nodes at once: it failed on some");
         }
         // The nodes were running when `run` began. If all are down now, another fault has interrupted the command.
-        let is_interrupted = self.stage == Stage::Running
+        let is_interrupted = self.stage == Stage::RunningCommand
             && self.act.evidence.is_empty()
             && !self.act.may_exit
             && outcomes.iter().all(|(node, result)| {
@@ -249,7 +249,7 @@ impl Command {
         }
         cx.evidence
             .set_effective(!succeeded.is_empty() || !self.exits.is_empty() || is_interrupted);
-        self.stage = Stage::Active;
+        self.stage = Stage::AwaitingHeal;
         Ok(())
     }
 
@@ -285,7 +285,7 @@ impl Nemesis for Command {
         if self.act.may_exit {
             cx.cluster.allow_exit(cx.fault, &self.act.nodes);
         }
-        self.start(Stage::Running, &cx)
+        self.start(Stage::RunningCommand, &cx)
     }
 
     async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
@@ -293,8 +293,8 @@ impl Nemesis for Command {
         if let Some(outcomes) = self.task.try_join_next() {
             self.advance(&outcomes?, &mut cx)?;
         }
-        if self.stage == Stage::Active && self.is_ending {
-            self.stage = Stage::Over;
+        if self.stage == Stage::AwaitingHeal && self.is_heal_requested {
+            self.stage = Stage::Finished;
             if !self.act.undo.is_empty() {
                 self.start(Stage::Undoing, &cx)?;
             }
@@ -306,7 +306,7 @@ impl Nemesis for Command {
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        self.is_ending = true;
+        self.is_heal_requested = true;
         self.poll(cx).await?;
         Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
     }
@@ -315,14 +315,14 @@ impl Nemesis for Command {
         let has_lasting_effect =
             self.act.may_exit || !self.act.undo.is_empty() && !self.succeeded_nodes.is_empty();
         match self.stage {
-            Stage::Running | Stage::CheckingEvidence => FaultProgress::Applying,
-            Stage::Active if has_lasting_effect => FaultProgress::Active,
+            Stage::RunningCommand | Stage::CheckingEvidence => FaultProgress::Applying,
+            Stage::AwaitingHeal if has_lasting_effect => FaultProgress::Active,
             _ => FaultProgress::Complete,
         }
     }
 
     fn is_over(&self) -> bool {
-        self.stage == Stage::Over
+        self.stage == Stage::Finished
     }
 
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
@@ -345,7 +345,7 @@ async fn run_with_retries(
         if result.is_ok() || start.elapsed() >= retry_for {
             return (node.name, result);
         }
-        sleep(RETRY_PAUSE).await;
+        sleep(UNDO_RETRY_PAUSE).await;
     }
 }
 

@@ -15,17 +15,19 @@ use cluster::hosts::Agent;
 use crate::progress::ProgressDisplay;
 
 /// A host that shuts down may stop its node up to this long before it stops answering the harness's heartbeats.
-const SHUTDOWN_MAX: Duration = Duration::from_secs(1);
+const SHUTDOWN_DURATION_MAX: Duration = Duration::from_secs(1);
 
 const UNTRUNCATED_FILE: &str = "history-untruncated.jsonl";
 
 /// Closes and truncates the history of a failed run. `agents` has one entry per remote host, so none for a local run.
 pub(super) fn truncate_history(agents: &[Agent], progress: &ProgressDisplay) -> Result<()> {
-    let Some(until) = agents.iter().filter_map(Agent::worked_until).min() else { return Ok(()) };
-    let Some(recorder) = progress.recorder() else { return Ok(()) };
+    let Some(cutoff) = agents.iter().filter_map(Agent::worked_until).min() else {
+        return Ok(());
+    };
+    let Some(recorder) = progress.recorder() else { return Ok(()) }; // The display holds the history's writer.
     progress.finish_history();
     let failure = HostFailure {
-        worked_until: until.saturating_duration_since(recorder.clock().started_at().into_std()),
+        worked_until: cutoff.saturating_duration_since(recorder.clock().started_at().into_std()),
         longest_delay: agents.iter().map(Agent::take_longest_delay).max().unwrap_or_default(),
     };
     let path = recorder.path();
@@ -53,7 +55,7 @@ impl HostFailure {
             if is_past_cut {
                 summaries.extend(self.as_summary_note(event));
             } else {
-                kept_bytes += line.len() as u64 + 1;
+                kept_bytes += line.len() as u64 + 1; // One more for the newline.
             }
         }
         file.set_len(kept_bytes)?;
@@ -62,13 +64,13 @@ impl HostFailure {
 
     fn may_have_caused(self, event: &Event) -> bool {
         // A node's crash shortly before the host went silent may have been part of the host's shutdown.
-        let margin = Crash::from_event(event).map_or(Duration::ZERO, |_| SHUTDOWN_MAX);
+        let margin = Crash::from_event(event).map_or(Duration::ZERO, |_| SHUTDOWN_DURATION_MAX);
         Duration::from_nanos(event.time) + margin > self.worked_until
     }
 
-    /// Returns `event` if it is a summary that the harness writes last, about the whole run. Those survive truncation.
+    /// Returns `event` if it is a final *note* (an event by the harness) about the whole run. Those survive truncation.
     fn as_summary_note(self, event: Event) -> Option<Event> {
-        // `Starved` reports how slow the test machines were. Include the longest heartbeat delay in it.
+        // `Starved` reports how slow the test machines were. Its `latest_host_ms` is the longest heartbeat delay.
         if let Some(mut note) = Starved::from_event(&event) {
             let delay_ms = u64::try_from(self.longest_delay.as_millis()).ok();
             note.latest_host_ms = note.latest_host_ms.max(delay_ms);

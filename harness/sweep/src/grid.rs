@@ -16,7 +16,7 @@ use settings::Policy;
 use super::prediction::Prediction;
 use super::{Fault, theory};
 
-const SLUG_MAX: usize = 60;
+const PATH_NAME_CHARS_MAX: usize = 60;
 
 /// The cells, row by row, and the headings of the rows and columns.
 #[derive(Debug, Default)]
@@ -73,6 +73,7 @@ impl Grid {
     }
 
     /// Returns a sentence that names the conflict-resolution policies in use. Only schism's own store has any.
+    /// It is the only target with the capability `Placement`: the harness knows which nodes hold a key.
     pub fn describe_policies(&self) -> String {
         let suites = self.cells.iter().map(|cell| &cell.suite);
         let store_suites = suites.filter(|suite| suite.cluster.supports(Capability::Placement));
@@ -101,9 +102,9 @@ impl Cell {
         format!("{}, {}", self.configuration, self.fault)
     }
 
-    /// Writes the suite into the cell's directory below `parent`, and returns that directory.
+    /// Writes the suite, without keys that its target ignores, to a directory in `parent`. Returns that directory.
     pub(super) fn write_suite(&self, parent: &Path) -> Result<PathBuf> {
-        let directory = parent.join(&self.suite.suite);
+        let directory = parent.join(&self.suite.suite); // The field `suite` of a suite is its name.
         write_text(&to_yaml_without_ignored(&self.suite)?, &directory.join("suite.yaml"))?;
         Ok(directory)
     }
@@ -123,5 +124,5 @@ pub(super) fn heading(name: &str, about: &str) -> Heading {
 /// Reduces `name` to characters that are safe in paths and links: `n3-r2-w2-strict`.
 fn slug(name: &str) -> String {
     let letters = name.chars().map(|c| if c == ' ' { '-' } else { c.to_ascii_lowercase() });
-    letters.filter(|c| c.is_ascii_alphanumeric() || *c == '-').take(SLUG_MAX).collect()
+    letters.filter(|c| c.is_ascii_alphanumeric() || *c == '-').take(PATH_NAME_CHARS_MAX).collect()
 }

@@ -20,6 +20,7 @@ const USED_KEYS: [&str; 9] =
     ["suite", "about", "variables", "found-by", "bug", "cluster", "timeouts", "faults", "waive"];
 const FAULT_KEYS: [&str; 3] = ["phases", "swarm", "must-elect-within"];
 
+/// The keys of a benchmark file, before validation. `suite` is its name, and `bench` holds the settings of the load.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Document {
@@ -33,7 +34,7 @@ pub(super) struct Document {
     #[serde(default)]
     bench: Options,
     #[serde(default)]
-    waive: Vec<Waiver>,
+    waive: Vec<Waiver>, // The reasons for an Unknown verdict that the user accepts.
     phases: Option<Phases>,
     #[serde(default, with = "singleton_map_recursive")]
     faults: Vec<FaultSpec>,
@@ -99,12 +100,13 @@ impl Document {
         let spike = options.spike.or(file.spike);
         let protocol = BenchProtocol::of(&client_protocol)
             .ok_or_else(|| unsupported("has no keys with values to measure"))?;
+        // A load spike gets more connections, except with PostgreSQL or the ordinary test clients (`Registers`).
         let allows_many_connections =
             !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
         let default_connections = if spike.is_some() && allows_many_connections {
             Spike::DEFAULT_CONNECTIONS
         } else {
-            32
+            32 // The default for a steady load.
         };
         let keyspace = options.keyspace.clone().or(file.keyspace);
         let distribution = options.distribution.or(file.distribution);
@@ -114,7 +116,7 @@ impl Document {
         let mut benchmark = Benchmark {
             keyspace: keyspace.unwrap_or(default_name.to_owned()),
             distribution: distribution.unwrap_or(mix.usual_distribution()),
-            records: options.records.or(file.records).unwrap_or(10_000),
+            records: options.records.or(file.records).unwrap_or(10_000), // The number of keys.
             value_bytes: options.value_bytes.or(file.value_bytes).unwrap_or_default(),
             connections: options.connections.or(file.connections).unwrap_or(default_connections),
             pipeline: options.pipeline.or(file.pipeline).unwrap_or(1),

@@ -44,7 +44,7 @@ pub(crate) use self::thresholds::split_period;
 
 /// Connections are limited, because the load generator polls all of them in each iteration.
 const CONNECTIONS_MAX: u32 = 1000;
-const PIPELINE_MAX: u32 = 1000;
+const PIPELINE_MAX: u32 = 1000; // The most requests in flight on one connection.
 const DURATION_MIN: Duration = Duration::from_millis(1);
 
 /// A valid benchmark. A field without a comment holds the setting of the same name, which [`Options`] documents.
@@ -64,9 +64,9 @@ pub struct Benchmark {
     pub(crate) value_bytes: ValueBytes,
     pub(crate) connections: u32,
     pub(crate) pipeline: u32,
-    /// The rates of the steps, in order.
+    /// The pace of each step, in order: a fixed rate, as fast as replies arrive, or a search for the highest rate.
     pub rates: Vec<Pace>,
-    pub(crate) arrivals: Intervals,
+    pub(crate) arrivals: Intervals, // Whether requests are sent at even or at random intervals.
     pub(crate) warm_up: Duration,
     pub(crate) duration: Duration,
     pub(crate) timeout: Duration,
@@ -99,9 +99,9 @@ impl Benchmark {
             document.remove_faults();
         }
         let mut benchmark = document.resolve(options).map_err(|error| {
-            // The bad value came from the file or from `options`. It is the file's if the file alone fails at that key.
+            // Blame the file for the bad value if it fails at the same key without `options`. Otherwise blame the flag.
             let is_in_file = has_key(text, "bench")
-                && document.resolve(&Options::default()).is_err_and(|own| own.path == error.path);
+                && document.resolve(&Options::default()).is_err_and(|it| it.path == error.path);
             match &error.path[..] {
                 [PathSegment::Key(section), PathSegment::Key(option)]
                     if section == "bench" && !is_in_file =>
@@ -112,8 +112,9 @@ impl Benchmark {
             }
         })?;
         let Benchmark { suite, keyspace, .. } = &mut benchmark;
+        // Apply `-n`, `-r`, `-w` and `--policy`. `is_external` means that the servers are already running.
         options.replication.apply(suite, keyspace, options.is_external)?;
-        // The bundled store can keep concurrent versions of a key (*siblings*), which need their own commands.
+        // The bundled store (the target with `Placement`) has its own commands for *siblings*: concurrent versions.
         let settings = suite.cluster.keyspaces.get(keyspace.as_str());
         if suite.cluster.supports(Capability::Placement) && settings.is_some_and(has_siblings) {
             benchmark.protocol = BenchProtocol::Siblings(Arc::default());

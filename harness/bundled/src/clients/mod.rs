@@ -25,7 +25,7 @@ pub struct StoreDriver;
 impl Driver for StoreDriver {
     fn supports(&self, datatype: Datatype, function: &Function) -> bool {
         match datatype {
-            Datatype::Register if is_pipeline(function) || *function == Cas => true,
+            Datatype::Register if is_pipeline_function(function) || *function == Cas => true,
             Datatype::Counter => matches!(function, Read | Add),
             Datatype::Lock => matches!(function, Acquire | Release) || function.name() == "renew",
             Datatype::Register | Datatype::Siblings => {
@@ -43,7 +43,7 @@ impl Driver for StoreDriver {
                 Arc::new(RespConnector(set::SetMapping { options, last_writes: BTreeMap::new() }))
             }
             Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterMapping)),
-            _ if operations.functions.iter().any(is_pipeline) => {
+            _ if operations.functions.iter().any(is_pipeline_function) => {
                 Arc::new(RespConnector(pipeline::PipelineMapping { expiry: options.expiry }))
             }
             Datatype::Counter | Datatype::Lock => Arc::new(RespConnector(objects::ObjectMapping)),
@@ -51,13 +51,14 @@ impl Driver for StoreDriver {
         }
     }
 
-    /// These clients connect quickly and read the latest data, so the harness need not connect early or repeat reads.
+    /// A *direct* client connects quickly and reads the latest data. For other clients, the harness connects before the
+    /// run begins, and repeats its final reads while writes are missing.
     fn is_direct(&self) -> bool {
         true
     }
 }
 
 /// Whether `function` belongs to the `pipeline` workload, which sends commands without waiting for their replies.
-fn is_pipeline(function: &Function) -> bool {
-    matches!(function.name(), "pipeline" | "observe")
+fn is_pipeline_function(function: &Function) -> bool {
+    matches!(function.name(), "pipeline" | "observe") // These are the workload's two kinds of operation.
 }

@@ -32,8 +32,8 @@ impl Fault for ForeignDisk {
         evidence: "wait status, keys deleted in the other cluster, whether the node started or the \
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
-        requires: &[DISK_IDENTITY, Capability::Placement],
-        node_selection: NodeSelection::ONE_DISK,
+        requires: &[DISK_IDENTITY, Capability::Placement], // Disks name their node; we know where keys are stored.
+        node_selection: NodeSelection::ONE_DISK, // One node at a time, so that other copies of the data survive.
         tags: &[
             FaultTag::ReservesNodes,
             FaultTag::LosesDisk,
@@ -61,12 +61,13 @@ impl Nemesis for ForeignDisk {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let node = from_ref(&self.node);
         if !kill_node(&mut cx, &self.node).await? {
-            return Ok(());
+            return Ok(()); // The node was not running.
         }
         self.is_injected = true;
         let deleted_keys = replace_with_foreign(cx.cluster.disk(&self.node)?).await?;
         cx.evidence.note("keys deleted in the other cluster", deleted_keys);
         let start_outcome = cx.cluster.start_and_watch(node).await?.remove(&self.node);
+        // The fault has taken effect only if it could have lost keys, and we saw how the node reacted.
         cx.evidence.set_effective(deleted_keys > 0 && start_outcome != Some(StartOutcome::Unknown));
         let description = match start_outcome {
             Some(StartOutcome::Refused(reason)) => format!("refused: {reason}"),
@@ -79,7 +80,7 @@ impl Nemesis for ForeignDisk {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.is_injected {
-            return Ok(Healed::Over);
+            return Ok(Healed::Over); // There is nothing to undo or to wait for.
         }
         let node = from_ref(&self.node);
         cx.cluster.kill(node).await?;

@@ -25,7 +25,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::protocol::{AgentCall, FromAgent, NodeCall, ProcessStatus, ToAgent, to_json_line};
 use super::transport::{OwnBinary, Transport};
-use crate::instance::LOG;
+use crate::instance::LOG as NODE_LOG;
 use crate::tasks::{JoinSet, spawn_blocking};
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
@@ -59,30 +59,31 @@ struct State {
     last_call_id: u64,
     pending: BTreeMap<u64, OutstandingCall>,
     status: ProcessStatus,
-    last_heartbeat: Option<Instant>,
+    last_heartbeat: Option<Instant>, // When the agent last answered a heartbeat.
     /// The longest time by which the reply to a heartbeat was late.
     longest_delay: Duration,
     /// Whether the agent was told to exit, so that the end of the connection is expected.
     is_closing: bool,
-    loss_reason: Option<String>,
+    disconnect_reason: Option<String>,
 }
 
 #[derive(Debug)]
 struct OutstandingCall {
     sent: Instant,
-    limit: Duration,
+    limit: Duration, // How long the reply may take.
     caller: mpsc::Sender<Result<Value, String>>,
 }
 
 /// The caller's handle for awaiting the reply to a call.
 pub(super) struct PendingCall {
-    limit: Duration,
+    limit: Duration, // How long the reply may take.
     name: Arc<str>,
     reply: mpsc::Receiver<Result<Value, String>>,
 }
 
 impl PendingCall {
-    /// Blocks until the reply arrives. A `block_on` here could consume the wake-ups of one that the caller is inside.
+    /// Blocks until the reply arrives. It waits on a plain channel, because the caller may be inside a `block_on`, and
+    /// a second, nested `block_on` could consume the wake-ups of the outer one.
     pub(super) fn wait<T: DeserializeOwned>(self) -> Result<T> {
         let reply = self.reply.recv_timeout(self.limit);
         let result = reply.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.limit)));
@@ -98,9 +99,9 @@ impl Connection {
         binary: &OwnBinary,
         directory: PathBuf,
     ) -> Result<Connection> {
-        let name: Arc<str> = format!("{node} on {}", host.via).into();
-        let log =
-            std::fs::create_dir_all(&directory).and_then(|()| File::create(directory.join(LOG)));
+        let name: Arc<str> = format!("{node} on {}", host.via).into(); // `via` is the address of the host.
+        let log = std::fs::create_dir_all(&directory)
+            .and_then(|()| File::create(directory.join(NODE_LOG)));
         let log = log.with_context(|| format!("failed to write into {}", directory.display()))?;
         let stderr_log = directory.join(TRANSPORT_LOG);
         let opened = Transport::open(host, binary, &stderr_log).await;
@@ -111,7 +112,7 @@ impl Connection {
         let agent = Agent { name, outbox, state: Arc::default() };
         let mut tasks = JoinSet::default();
         tasks.spawn(send_messages(input, messages));
-        tasks.spawn(agent.clone().read(output, log, stderr_log));
+        tasks.spawn(agent.clone().read(output, log, stderr_log)); // Reads the agent's messages.
         Ok(Connection { agent, child, _tasks: tasks })
     }
 
@@ -187,7 +188,7 @@ impl Agent {
     }
 
     fn ensure_connected(&self, state: &State) -> Result<()> {
-        state.loss_reason.as_ref().map_or(Ok(()), |why| Err(anyhow!("{}: {why}", self.name)))
+        state.disconnect_reason.as_ref().map_or(Ok(()), |why| Err(anyhow!("{}: {why}", self.name)))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -206,7 +207,7 @@ impl Agent {
             // The caller may have given up.
             let _ = caller.send(Err(why.clone()));
         }
-        state.loss_reason = Some(why);
+        state.disconnect_reason = Some(why);
     }
 
     async fn receive(&self, output: &mut BufReader<ChildStdout>, log: &mut File) -> Result<()> {

@@ -30,7 +30,8 @@ impl MembershipSnapshot {
         self.datacentres.get(node).map_or("", String::as_str)
     }
 
-    /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`.
+    /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`. They do if the spare will
+    /// hold keys in the same data centre, or if the data centres of both have enough members without them.
     pub fn can_replace(&self, lost: &str, spare: &str) -> bool {
         self.datacentre_of(lost) == self.datacentre_of(spare) && self.spares[spare] > 0
             || self.has_enough_replicas_at_weight(lost, 0)
@@ -76,11 +77,11 @@ impl PlannedFault {
     ) -> PlannedFault {
         // Two overlapping faults must not reserve the same node: the first to end would restart it too early.
         let is_reserved = |node: &String| {
-            let mut reservers = planned.iter().filter(|other| other.may_reserve(node));
+            let mut rival_faults = planned.iter().filter(|other| other.may_reserve(node));
             !self.act.reserved_nodes().is_empty()
-                && reservers.any(|other| other.may_overlap(self.at..self.end()))
+                && rival_faults.any(|other| other.may_overlap(self.at..self.end()))
         };
-        // `leader` is the node that stands for the real leader in the plan, so it cannot also replace a spare.
+        // `self.leader` names a placeholder node, which the real leader will replace. It cannot also replace a spare.
         let members: Vec<&String> =
             snapshot.weights.keys().filter(|node| self.leader.as_ref() != Some(node)).collect();
         let mut act = self.act.clone();
@@ -88,10 +89,10 @@ impl PlannedFault {
             // `subjects` are the candidates of a membership change, and `nodes` are all affected nodes.
             let targeted =
                 if act.changes_members() { act.subjects.clone() } else { act.nodes.clone() };
-            // A network fault needs a swap only if it affects no link between members. Any member can then be used.
+            // A network fault needs a swap only if it affects no link between members. Even a busy member may be used.
             let links = act.links.as_ref();
             let is_member = |node: &str| !snapshot.spares.contains_key(node);
-            let misses_member_links =
+            let affects_no_member_link =
                 links.is_none_or(|links| !links.pairs().any(|(a, b)| is_member(a) && is_member(b)));
             let is_eligible = |node: &&&String| {
                 links.is_some()
@@ -100,7 +101,7 @@ impl PlannedFault {
                         && !is_reserved(node)
             };
             let eligible: Vec<&&String> = members.iter().filter(is_eligible).collect();
-            if targeted.contains(spare) && misses_member_links && !eligible.is_empty() {
+            if targeted.contains(spare) && affects_no_member_link && !eligible.is_empty() {
                 // `self.fault` is the fault's number. Choosing by it makes a replay pick the same member.
                 act = act.with_nodes_swapped(spare, eligible[self.fault as usize % eligible.len()]);
             }

@@ -76,40 +76,40 @@ impl Failover {
             && waiting_nodes.iter().all(|set| set.is_empty())
     }
 
-    /// Advances the failover by one step, without waiting for any node.
+    /// Advances the failover by one step, without waiting for any node. Below, `to` is the node being promoted.
     pub(crate) async fn poll(
         &mut self,
         cluster: &mut Cluster,
         scheduler: &FaultScheduler,
     ) -> Result<()> {
-        if let Some((name, promotion)) = self.promotion.take_if(|(_, task)| task.is_finished()) {
-            match promotion.await? {
+        if let Some((to, task)) = self.promotion.take_if(|(_, task)| task.is_finished()) {
+            match task.await? {
                 Ok(()) => {
                     self.missing_since = None;
                     let nodes = self.nodes.iter().cloned();
-                    self.pending_replicas = nodes.filter(|node| *node != name).collect();
-                    let from = Some(std::mem::replace(&mut self.primary, name.clone()));
-                    self.recorder.record_note(&notes::Failover { from, to: name, failed: None })?;
+                    self.pending_replicas = nodes.filter(|node| *node != to).collect();
+                    let from = Some(std::mem::replace(&mut self.primary, to.clone()));
+                    self.recorder.record_note(&notes::Failover { from, to, failed: None })?;
                 }
-                // A later poll retries the promotion, perhaps with another node.
+                // Record the error in the history. A later poll retries the promotion, perhaps with another node.
                 Err(error) => {
                     let failed = Some(format!("{error:#}"));
-                    self.recorder.record_note(&notes::Failover { from: None, to: name, failed })?;
+                    self.recorder.record_note(&notes::Failover { from: None, to, failed })?;
                 }
             }
         }
         if self.promotion.is_some() {
             return Ok(());
         }
-        let mut handles = cluster.probes();
-        handles.retain(|name, _| self.nodes.contains(name));
-        let role_query = self.role_query.get_or_insert_with(|| spawn(query_roles(handles)));
+        let mut probes = cluster.probes();
+        probes.retain(|name, _| self.nodes.contains(name));
+        let role_query = self.role_query.get_or_insert_with(|| spawn(query_roles(probes)));
         if !role_query.is_finished() {
             return Ok(());
         }
         let roles = role_query.await?;
         self.role_query = None;
-        self.syncing.retain(|node| !roles.contains_key(node));
+        self.syncing.retain(|node| !roles.contains_key(node)); // `roles` has only the nodes that answered.
         let is_primary_faulted = self.is_primary_faulted(cluster, scheduler);
         let links = &*cluster.links();
         let connects = |from: &str, to: &str| links.connects(from, to);

@@ -17,15 +17,15 @@ use super::{Shrinker, is_valid};
 
 /// The longest warm-up and recovery of an excerpt.
 const EXCERPT_PHASE_MAX: Duration = Duration::from_secs(1);
-/// The length of a short excerpt. A race gets several chances to recur, in little more time than a cluster's start.
+/// The length of a short excerpt: enough for a race to recur, yet not much longer than it takes to start a cluster.
 const SHORT_EXCERPT: Duration = Duration::from_secs(13);
 /// The maximum number of batches, of `runs_per_candidate` runs each, in which one excerpt is replayed.
 const BATCHES_MAX: usize = 4;
 
 #[derive(Debug, PartialEq)]
 struct RecordedRound {
-    number: Option<usize>,
-    lasting: Duration,
+    number: Option<usize>, // The number of the round that failed, if it is known.
+    lasting: Duration,     // The mean length of a round.
 }
 
 impl Shrinker<'_> {
@@ -41,17 +41,17 @@ impl Shrinker<'_> {
             anomalies.iter().filter_map(|anomaly| anomaly.witness.iter().map(end).max()).min();
         let excerpts = excerpts(&self.plan, injected, found_at.unwrap_or(u64::MAX));
         let excerpt = excerpts.into_iter().find(|plan| self.reproduces_half_the_time(plan));
-        // If no excerpt fails often enough, fall back to removing whole faults from the original plan.
+        // If no excerpt fails often enough, fall back to removing whole faults while the usual workloads run.
         let mut plan = excerpt.or_else(|| self.minimize_with_generators())?;
-        for fault in 0..plan.faults.len() {
+        for fault_index in 0..plan.faults.len() {
             // Try removing fault steps before other steps, because the faults that remain say the most about the cause.
-            for drops_faults in [true, false] {
+            for tries_fault_steps in [true, false] {
                 let mut index = 0;
                 while let Some(step) =
-                    plan.faults[fault].act.scenario().and_then(|act| act.steps.get(index))
+                    plan.faults[fault_index].act.scenario().and_then(|act| act.steps.get(index))
                 {
-                    let candidate = (step.fault().is_some() == drops_faults)
-                        .then(|| without_step(&plan, fault, index));
+                    let candidate = (step.fault().is_some() == tries_fault_steps)
+                        .then(|| without_step(&plan, fault_index, index));
                     match candidate.filter(|plan| self.reproduces_twice(plan)) {
                         Some(smaller) => {
                             (self.print_progress)(&format!("     dropped {}", json!(step)));
@@ -69,7 +69,7 @@ impl Shrinker<'_> {
     /// a third fail, because rejecting a good excerpt by bad luck would leave us with a longer one.
     fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
-            // `measure` runs one batch. It returns `None` if time is up or the harness has failed.
+            // `measure` runs one batch, and returns whether `needed` runs failed, or `None` on a timeout or an error.
             let is_last = self.measure(plan, /* needed */ 1).is_none() || batch == BATCHES_MAX;
             let ReproRate { reproduced, runs } = self.repro_rate(plan);
             if reproduced * 3 < runs.max(1) {
@@ -87,11 +87,11 @@ impl Shrinker<'_> {
         let majority = self.options.runs_per_candidate / 2 + 1;
         is_valid(plan)
             && self.measure(plan, majority) == Some(true)
-            && self.reproduces(plan) == Some(true)
+            && self.reproduces(plan) == Some(true) // Runs the second batch, and saves the plan if it fails too.
     }
 }
 
-/// Returns plans with only the last scenario that began before the anomaly was detected, the shortest first.
+/// Returns plans with only the last scenario that began before `found_at` (in nanoseconds), the shortest first.
 fn excerpts(plan: &Plan, injected: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     let mut begun =
         injected.iter().rev().filter(|window| window.begin.is_some_and(|begin| begin <= found_at));
@@ -105,6 +105,7 @@ fn excerpts(plan: &Plan, injected: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     let one_round = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
     let short = SHORT_EXCERPT.max(one_round);
     let mut excerpts = Vec::new();
+    // Begin with a single round only if that is much shorter than a short excerpt.
     let first = if one_round * 3 < short { one_round } else { short };
     // Each variant is a duration and the only round to repeat. With `None`, the rounds vary as in the original.
     let variants = [(first, round.number), (short, round.number), (short, None), (short * 2, None)];

@@ -20,9 +20,10 @@ Each bug has an embedded suite of the same name that finds it:
 To plant a bug in a suite of your own, write `bug: NAME`.";
 
 pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
-    store_cli::require_planted_bugs(true)?;
+    store_cli::require_planted_bugs(/* is_needed */ true)?; // Fails if this build has no planted bugs.
     let is_requested = |bug: &&bundled::Bug| arguments.bug.is_none_or(|wanted| wanted == **bug);
     for bug in bundled::Bug::ALL.iter().filter(is_requested) {
+        // `story` says what the bug does wrong, and `source` names a real store or a paper in which it appears.
         print_text(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;
     }
     match arguments.bug.and_then(|bug| EmbeddedSuite::named(bug.name())) {

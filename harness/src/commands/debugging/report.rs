@@ -36,9 +36,9 @@ pub(crate) struct ReportArguments {
 }
 
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
-    let recheck = arguments.snapshot.with_comparison(FindingsOrigin::SavedHistory, |reporter| {
+    let command = arguments.snapshot.with_comparison(FindingsOrigin::SavedHistory, |reporter| {
         if arguments.snapshot.is_given() {
-            // A snapshot file holds the expected findings. Print the output only if the new findings differ from them.
+            // `with_comparison` prints the held output only if the findings differ from those in the `--snapshot` file.
             buffer_stdout();
         }
         let runs_dir = default_runs_dir();
@@ -52,9 +52,10 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
         };
         verdict.map(exit_code)
     });
-    arguments.result.with_reporter("report", recheck)
+    arguments.result.with_reporter("report", command)
 }
 
+/// Checks the recorded history again, rewrites all reports, and returns the verdict.
 fn report_history(
     recorded: &RecordedRun,
     scanner: &results::artifact::SecretScanner,
@@ -72,12 +73,12 @@ fn report_history(
     let plan = recorded.load_plan_for_check()?;
     let checker_command = recorded.required_checker_command(&plan);
     if let Some(command) = checker_command.filter(|_| !arguments.run_checkers) {
-        let command = one_line(&command.to_string(), 2_000);
+        let command = one_line(&command.to_string(), /* max_chars */ 2_000);
         bail_usage!(
             "this run is checked by the command {command}; add --run-checkers if you trust it"
         );
     }
-    let source = arguments.directory.to_string_lossy();
+    let source = arguments.directory.to_string_lossy(); // The run's path as the user typed it.
     let hint =
         || format!("this run never completed; `schism check {source}` checks what it recorded");
     let mut info = results::load_info(&directory).with_context(hint).map_err(Failure::usage)?;
@@ -85,14 +86,14 @@ fn report_history(
         info.repeat = recorded.replay_command(); // The command that reports show for repeating the run.
     }
     let history = checking::read_history(&directory.history()).map_err(Failure::harness)?;
-    let budget = TimeBudget::start(arguments.checkers.time_budget);
+    let time_budget = TimeBudget::start(arguments.checkers.time_budget);
     let mut findings =
-        recorded.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
+        recorded.recheck(&plan, &history, arguments.run_checkers, time_budget.budget())?;
     recorded.merge_saved_violations(&mut findings);
     let summary =
         write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
     print_verdict(&summary, &findings, &directory, arguments.checkers.verbose)?;
-    // A run of `schism up` may have had a user's test command instead of a workload. Its status is then the verdict.
+    // If `schism up` ran a user's test command and no workload, `add_run` returns its status, which is the verdict.
     Ok(match reporter.add_run(directory.path(), &source) {
         Some(Status::Passed) => Verdict::Valid,
         Some(Status::Invalid) => Verdict::Invalid,

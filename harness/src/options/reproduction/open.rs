@@ -1,5 +1,5 @@
 //! Opens the path given to a command such as `schism replay`. It may be a plan, a run directory, a QEMU recording, or a
-//! *crash state* (the files left by a simulated crash). A *bundle* is an archive of one, and is unpacked first.
+//! *crash state* (the files left by a simulated crash). A *bundle*, an archive of any of these, is unpacked first.
 
 use std::path::Path;
 use std::{env, fs};
@@ -7,7 +7,7 @@ use std::{env, fs};
 use anyhow::{Context, Result, bail};
 use crash::{SavedState, SubjectSpec};
 use results::{Bundle, RunDirectory};
-use search::crash_points::server::NETWORK_MODE as CRASH_MARKER;
+use search::crash_points::server::NETWORK_MODE as CRASH_STATE_MODE;
 use store_cli::Failure;
 use tempfile::TempDir;
 use vm::Recording;
@@ -23,7 +23,8 @@ pub(crate) enum UnpackLocation<'a> {
 }
 
 impl RecordedRun {
-    /// Whether `path` is a run, a crash state or a bundle. A run counts even if files were withheld from a CI upload.
+    /// Whether `path` is a run, a crash state or a bundle. A run counts even if some files are *withheld*: moved
+    /// out of it before a CI upload, because they hold secrets.
     pub(crate) fn exists_at(path: &Path) -> bool {
         Bundle::is_archive(path)
             || Bundle::run_dir_in(path).is_some()
@@ -34,6 +35,7 @@ impl RecordedRun {
 
     pub(crate) fn open(path: &Path, unpack: UnpackLocation<'_>) -> Result<RecordedRun, Failure> {
         let opened = if path.is_dir() {
+            // If files were withheld, prefer the complete copy of the run on this machine.
             RecordedRun::open_directory(&results::artifact::with_withheld_files(path))
         } else if Bundle::is_archive(path) {
             RecordedRun::open_archive(path, unpack)
@@ -49,13 +51,13 @@ impl RecordedRun {
         let kind = if SavedState::is_in(run.path()) {
             let state = SavedState::read(run.path())?;
             // The crashed program was a list of user commands. Register their secrets, so that output masks them.
-            if let SubjectSpec::Commands(commands, _) = &state.subject {
+            if let SubjectSpec::Commands(commands, ..) = &state.subject {
                 secrets::add_document(&serde_yaml::to_value(commands)?);
             }
             RecordedRunKind::CrashState(Some(Box::new(state)))
         // Older bundles hold only the report of a crash state, without its files. A special `network_mode` marks them.
-        } else if results::load_info(&run).is_ok_and(|info| info.network_mode == CRASH_MARKER) {
-            RecordedRunKind::CrashState(None)
+        } else if results::load_info(&run).is_ok_and(|info| info.network_mode == CRASH_STATE_MODE) {
+            RecordedRunKind::CrashState(/* saved_state */ None)
         } else if Recording::is_in(run.path()) {
             RecordedRunKind::Recording
         } else {

@@ -37,23 +37,23 @@ pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     writeln!(io::stdout(), "{AGENT_READY_LINE}")?;
     let Some((id, hello)) = await_hello()? else { return Ok(()) };
     // `check_and_reserve` checks that this host can run the node, locks it, and forks to enter a sandbox. The alarm
-    // that `receive` has set would stay with the parent process and kill it.
+    // that `receive` has set would stay with the parent process and kill it, so we cancel it first.
     alarm::cancel();
     let Admitted { welcome, _lock } =
         match admission::check_and_reserve(&hello, home, ssh_connection) {
             Ok(admitted) => admitted,
-            Err(refusal) => return Ok(print(&FromAgent::reply(id, Err(refusal)))?),
+            Err(refusal) => return Ok(write_message(&FromAgent::reply(id, Err(refusal)))?),
         };
-    print(&FromAgent::reply(id, Ok(serde_json::to_value(&welcome)?)))?;
+    write_message(&FromAgent::reply(id, Ok(serde_json::to_value(&welcome)?)))?; // The node's address and paths.
     let (outbox, messages) = channel();
-    std::thread::spawn(move || messages.iter().try_for_each(|message| print(&message)));
-    let (node_sender, calls) = unbounded_channel();
+    std::thread::spawn(move || messages.iter().try_for_each(|message| write_message(&message)));
+    let (node_calls, calls) = unbounded_channel();
     let supervisor = supervisor::spawn(&welcome.home, calls, outbox.clone())?;
     let dispatch_result =
-        Dispatcher { address: welcome.address, firewall: None, node: node_sender, outbox }.run();
+        Dispatcher { address: welcome.address, firewall: None, node_calls, outbox }.run();
     let supervisor_result =
         supervisor.join().map_err(|_| anyhow!("the thread of the node panicked"));
-    // If this fails, the script that started the agent tries again.
+    // If this fails, `bootstrap.sh`, the script that started the agent, removes the directory afterwards.
     let _ = std::fs::remove_dir_all(home);
     dispatch_result.and(supervisor_result)
 }
@@ -70,7 +70,7 @@ fn await_hello() -> Result<Option<(u64, Hello)>> {
     }
 }
 
-/// Waits for the next message, and sets an alarm that kills the agent after one lease. End of input means `Leave`.
+/// Waits for the next message, and sets an alarm that kills the agent after one lease. End of input means: exit.
 fn receive() -> Result<ToAgent> {
     alarm::set(LEASE.as_secs() as u32);
     let mut line = String::new();
@@ -82,7 +82,7 @@ fn receive() -> Result<ToAgent> {
         .context("invalid message from the harness; `schism agent` is internal")
 }
 
-fn print(message: &FromAgent) -> io::Result<()> {
+fn write_message(message: &FromAgent) -> io::Result<()> {
     io::stdout().write_all(&to_json_line(message))
 }
 
@@ -90,7 +90,7 @@ fn print(message: &FromAgent) -> io::Result<()> {
 struct Dispatcher {
     address: Ipv4Addr,
     firewall: Option<Firewall>,
-    node: UnboundedSender<(u64, NodeCall)>,
+    node_calls: UnboundedSender<(u64, NodeCall)>,
     outbox: Sender<FromAgent>,
 }
 
@@ -108,7 +108,7 @@ impl Dispatcher {
                     FromAgent::reply(id, self.handle_firewall_call(call))
                 }
                 ToAgent::Call(id, AgentCall::Node(call)) => {
-                    self.node.send((id, call)).context("the thread of the node has ended")?;
+                    self.node_calls.send((id, call)).context("the thread of the node has ended")?;
                     continue;
                 }
                 ToAgent::Call(_, AgentCall::Hello(_)) => bail!("`Hello` must come only once"),

@@ -36,6 +36,7 @@ pub(super) struct Scenarios {
     has_given_up: bool,
 }
 
+/// What the steps of a round act on.
 struct RoundContext<'a> {
     cluster: &'a mut Cluster,
     scheduler: &'a mut FaultScheduler,
@@ -59,20 +60,22 @@ impl FaultScheduler {
         !self.scenarios.active.is_empty()
     }
 
-    /// Whether `fault` is an active scenario that has not completed a round yet, and may still get overtime.
-    pub(crate) fn awaits_first_round(&self, fault: u64) -> bool {
-        let scenario = self.scenarios.active.get(&fault);
+    /// Whether this fault is an active scenario that has not completed a round yet, and may still get overtime.
+    pub(crate) fn awaits_first_round(&self, fault_number: u64) -> bool {
+        let scenario = self.scenarios.active.get(&fault_number);
         scenario
             .is_some_and(|scenario| scenario.completed_rounds == 0 && !self.scenarios.has_given_up)
     }
 
-    /// Whether the scenario `fault` may keep running. `overdue` is the time since its planned end.
-    pub(crate) fn is_in_overtime(&self, fault: u64, overdue: Duration) -> bool {
-        let scenario = self.scenarios.active.get(&fault).filter(|_| self.awaits_first_round(fault));
+    /// Whether this scenario may keep running. `overdue` is the time since its planned end.
+    pub(crate) fn is_in_overtime(&self, fault_number: u64, overdue: Duration) -> bool {
+        let scenario = self.scenarios.active.get(&fault_number);
+        let scenario = scenario.filter(|_| self.awaits_first_round(fault_number));
         scenario.and_then(|it| it.round.scenario.overtime).is_some_and(|limit| overdue < limit)
     }
 
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
+        // `fault.spec` is the scenario's index in the suite's list of faults, and `fault.fault` is its fault number.
         let round = ScenarioRound::new(fault.spec, Arc::new(act), /* index */ 0);
         let scenario = ActiveScenario {
             fault: fault.clone(),
@@ -81,14 +84,14 @@ impl FaultScheduler {
             abandon_reasons: Vec::new(),
         };
         self.scenarios.active.insert(fault.fault, scenario);
-        self.record_begin(Kind::Info, fault_record(fault))
+        self.record_begin(Kind::Info, fault_record(fault)) // In the history, `Info` marks a fault as active.
     }
 
     /// Executes the ready steps of the first active scenario. Only hand-edited plans have several active at once.
     pub(crate) async fn advance_scenario(&mut self, cluster: &mut Cluster) -> Result<()> {
         let Some((number, mut scenario)) = self.scenarios.active.pop_first() else { return Ok(()) };
         if scenario.advance(&mut RoundContext { cluster, scheduler: self }).await? {
-            return scenario.record_end(self);
+            return scenario.record_end(self); // `advance` returns true when the scenario is over.
         }
         self.scenarios.active.insert(number, scenario);
         Ok(())
@@ -111,13 +114,13 @@ impl FaultScheduler {
     }
 
     /// Adds an entry to the evidence (the record of what a fault did) of a fault that a step has started.
-    fn annotate(&mut self, fault: u64, name: &str, value: impl Into<Value>) {
-        self.step_evidence.entry(fault).or_default().insert(name.to_owned(), value.into());
+    fn annotate(&mut self, fault_number: u64, name: &str, value: impl Into<Value>) {
+        self.step_evidence.entry(fault_number).or_default().insert(name.to_owned(), value.into());
     }
 
-    /// Returns the reason if `fault` was requested, but is not safe to inject yet.
-    fn delay_reason(&self, fault: u64) -> Option<&str> {
-        self.delayed.get(&fault).map(|(_, why)| why.as_str())
+    /// Returns the reason if this fault was requested, but is not safe to inject yet.
+    fn delay_reason(&self, fault_number: u64) -> Option<&str> {
+        self.delayed.get(&fault_number).map(|(_, why)| why.as_str())
     }
 }
 

@@ -1,4 +1,4 @@
-//! Checks that each node group, such as a shard, has one leader whenever a majority of its nodes can reach each other.
+//! Checks that each node group (role) has one leader whenever a majority of its nodes can reach each other.
 //!
 //! If that majority seems to have no leader or several, an [`UnsettledPeriod`] begins, and the nodes are polled until
 //! exactly one leads. A period longer than the suite's `must-elect-within` (the *deadline*) is a violation. A suite
@@ -53,7 +53,7 @@ impl ElectionWatch {
     /// Begins, advances and ends the unsettled period of each group, without waiting for any node.
     pub(crate) fn poll(&mut self, cluster: &mut Cluster, scheduler: &FaultScheduler) -> Result<()> {
         if !cluster.watches_leaders() {
-            return Ok(());
+            return Ok(()); // This run does not ask the nodes who leads.
         }
         let groups = cluster.groups.clone();
         for group in &*groups {
@@ -71,7 +71,7 @@ impl ElectionWatch {
                     period.poll(cluster, &leaders);
                     self.has_missed_deadline |= self.is_overdue(&period);
                     self.unsettled_periods.insert(group.name.clone(), period);
-                    continue;
+                    continue; // The period lasts until a query confirms one leader, or the majority changes.
                 }
                 Some(period) => self.record(&period)?,
                 None => {}
@@ -84,7 +84,8 @@ impl ElectionWatch {
         Ok(())
     }
 
-    /// Whether a connected majority has yet to settle on one leader. Leaders of different shards do not conflict.
+    /// Whether a connected majority has yet to settle on one leader. A group may consist of several shards, and leaders
+    /// that each report a different shard do not conflict.
     pub(crate) fn is_pending(&self) -> bool {
         self.unsettled_periods.values().any(|period| !period.has_separate_shards())
     }
@@ -113,6 +114,7 @@ impl ElectionWatch {
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
             // The key is set but cannot apply. Validation rejects that, but `explore` and `shrink` can produce it.
+            // Unlike a gap, an "unchecked" entry appears in the report without changing the verdict.
             None => self.recorder.record_unchecked(
                 "elections: `must-elect-within` needs a `leader` check, several nodes and no \
                  `client-partition`",

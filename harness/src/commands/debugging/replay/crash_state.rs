@@ -11,7 +11,7 @@ use crate::options::crash_sandbox::{classify_error, enter_sandbox};
 use crate::options::reproduction::parse_saved_plan;
 use crate::output::{print_error, print_text, style};
 
-/// Error fragments that mean that a program or its script was not found or could not be executed.
+/// Error fragments that mean that a program or its script was not executable (exit code 126) or not found (127).
 const START_FAILURE_MESSAGES: [&str; 6] = [
     "exit status: 126",
     "exit status: 127",
@@ -28,7 +28,7 @@ pub(crate) fn replay_crash_state(
     state: &SavedState,
     times: u16,
 ) -> Result<Finding, Failure> {
-    let dir_guard = recorded.enter_working_dir()?;
+    let dir_guard = recorded.enter_working_dir()?; // Enters where the state was made, or its bundle, if possible.
     if dir_guard.is_none() {
         print_error("note: the state was moved, so its commands run in the current directory");
     }
@@ -38,10 +38,11 @@ pub(crate) fn replay_crash_state(
         SubjectSpec::Commands(..) => None,
     };
     enter_sandbox(plan.as_ref())?;
-    let (jobs, time_limit, run_options) = (None, None, "");
+    let (jobs, time_limit, run_options) = (None, None, ""); // The default job count, no limit, no extra options.
     let executor = Executor::new(jobs, time_limit, run_options).map_err(Failure::harness)?;
     let original = SavedCause::read(&recorded.path); // The failure that `schism crash-points` saved with this state.
     for _ in 0..times {
+        // `check` runs the program on a copy of the state, and returns `None` if it recovers.
         let Some(mut symptom) = state.check(&recorded.path, &executor).map_err(classify_error)?
         else {
             continue;
@@ -53,7 +54,7 @@ pub(crate) fn replay_crash_state(
             return Ok(original.finding(&Some(symptom)));
         }
     }
-    Ok(original.finding(/* symptom */ &None))
+    Ok(original.finding(/* symptom */ &None)) // Without a symptom, the finding says that the program has recovered.
 }
 
 /// Prints the saved symptom if the new one differs. If the program cannot even be executed now, but could be then, the
