@@ -10,10 +10,11 @@ use store::clock::Clock;
 use store::storage::lsm::vfs::Vfs;
 use store_cli::TestHooks;
 
-/// Creates that clock and file system. Each reads the current faults from the path `control`, which the harness writes.
+/// Creates the faulty clock and file system. The harness tells each its current faults through the path `control`.
 pub struct NodeHooks;
 
 impl TestHooks for NodeHooks {
+    /// The environment variable that names the file in which the node counts *marks* (code paths that it has reached).
     const MARKS_VARIABLE: &str = cluster::marks::MARKS_PATH_VARIABLE;
 
     fn skewed_clock(control: &Path) -> io::Result<Arc<dyn Clock>> {

@@ -1,6 +1,6 @@
 //! One execution of a `schism` command, as recorded in `batch.json`: its command line, its runs, and how it ended.
 //!
-//! A *batch* runs each of some suites with each of some seeds. Other commands, such as `explore` (an *exploration*),
+//! A *batch* runs every combination of given suites and seeds. Other commands, such as `explore` (an *exploration*),
 //! report *test cases*: named results, such as one for each bug found. Both are stored as `Run`s. A *shard* is one CI
 //! job's part of the work; `schism merge` combines the shards.
 
@@ -29,9 +29,10 @@ pub struct Invocation {
     /// The planned runs, if it is a batch.
     #[serde(flatten)]
     pub(super) selection: Option<Selection>,
-    /// Where `batch.json` was first written. A batch needs none, because its run paths follow from suite and seed.
+    /// Where `batch.json` was first written, to fix run paths after a move. A batch derives them from suite and seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) directory: Option<PathBuf>,
+    /// Which exploration and shard this is, if the command is `schism explore`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) exploration: Option<ExplorationShard>,
     /// Why the command ended.
@@ -39,7 +40,7 @@ pub struct Invocation {
     /// The error that ended the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// The runs that were started. A run is listed as `CutShort` until it ends, in case this process is killed.
+    /// The runs that were started. Each has `Status::CutShort` until it ends, in case this process is killed.
     pub runs: Vec<Run>,
 }
 
@@ -92,8 +93,9 @@ impl Invocation {
         batch_shard.or(exploration_shard).unwrap_or(Shard::UNSHARDED)
     }
 
-    /// Returns the test cases to report. If this shard is part of a `merged` exploration, the merged cases replace its
-    /// own. But if it completed, we keep its cases with an unknown verdict, so that other shards cannot hide them.
+    /// Returns the test cases to report; a batch has none. If this is a shard of a `merged` exploration, that
+    /// exploration reports the cases instead. Only the Unknown cases of a completed shard are still returned, because
+    /// the merged result could otherwise pass although this shard was inconclusive.
     pub(super) fn unmerged_cases(
         &self,
         merged: &[MergedExploration],

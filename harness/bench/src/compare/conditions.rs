@@ -30,11 +30,11 @@ pub struct RunConditions {
     network_mode: Option<String>,
     /// Why the run failed, as a clause for a message. `None` if it did not fail.
     pub(crate) failure: Option<String>,
-    is_generator_saturated: bool,
+    is_generator_saturated: bool, // Whether the load generator ran out of CPU time in some step.
     /// Each step's name, and the fraction of its operations that failed or were *shed* (left unsent under overload).
     error_rates: Vec<(String, f64)>,
-    undecided: Vec<Undecided>,
-    waived: Vec<Waived>,
+    undecided: Vec<Undecided>, // The run's own gaps, from its `Ruling` (its verdict with reasons).
+    waived: Vec<Waived>,       // The gaps that the user accepted.
 }
 
 impl RunConditions {
@@ -63,8 +63,8 @@ impl RunConditions {
         let failed_check = bench.checks.iter().find(|check| !check.is_met);
         let failed = failed_check.map_or("", |check| check.summary.trim_end_matches('.'));
         let error_rates = |step: &Step| {
-            let errors = step.troubles.failed + step.troubles.shed;
-            (step.name(), errors as f64 / step.due.max(1) as f64)
+            let (errors, scheduled) = (step.troubles.failed + step.troubles.shed, step.due);
+            (step.name(), errors as f64 / scheduled.max(1) as f64)
         };
         RunConditions {
             network_mode: Some(network_mode(&bench.run)),
@@ -83,7 +83,7 @@ impl RunConditions {
         summary: &Summary,
         findings: &[Finding],
     ) -> RunConditions {
-        let unexpected = summary.unlisted(findings);
+        let unexpected = summary.unlisted(findings); // Those not listed as known failures.
         let violated = unexpected.iter().find(|finding| finding.verdict() == Verdict::Invalid);
         let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unexpected);
         // Keep the run's own gaps only if its verdict is unknown. If it is invalid, `failure` already says why.
@@ -109,7 +109,8 @@ impl RunConditions {
     }
 }
 
-/// Returns the gaps between baseline (`before`) and candidate (`after`). *Paired* runs alternated on one machine.
+/// Returns the gaps between baseline (`before`) and candidate (`after`). `are_paired` means that the two sides took
+/// turns on one machine, so their machines need not be compared.
 pub fn gaps(before: &[RunConditions], after: &[RunConditions], are_paired: bool) -> Vec<Undecided> {
     let failure = before.iter().find_map(|run| run.failure.as_ref());
     let between_sides = [

@@ -1,4 +1,5 @@
-//! Measures one *step* of a benchmark: a warm-up and then the measured time, at a fixed rate or in a closed loop.
+//! Measures one *step* of a benchmark: a warm-up and then the measured time, at a fixed rate or in a *closed loop*
+//! (in which each reply triggers the next request). The results go into a `Recording`.
 //!
 //! At a fixed rate (an open loop), each operation is *due* at a scheduled time. Its latency counts from then, which
 //! avoids coordinated omission. An operation is *shed* (dropped) if no connection becomes free within the timeout. Each
@@ -34,8 +35,9 @@ use crate::definition::{Benchmark, Intervals};
 const INTERVALS_MAX: u64 = 60;
 /// A node counts as unreachable once it has answered nothing for this long, while the other nodes kept answering.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
-/// The others must have answered more operations than this per node. Otherwise the rate is low, or all nodes stalled.
-const SILENT_OPERATIONS_MAX: u64 = 10;
+/// A silent node is unreachable only if the cluster meanwhile answered more than this many operations per node.
+/// With fewer, the silence may only mean that the rate is low, or that all nodes stalled.
+const ANSWERS_DURING_SILENCE_MAX: u64 = 10;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(super) struct Measurement<'s> {
@@ -53,14 +55,15 @@ pub(super) struct Measurement<'s> {
     pub(super) stalls: Stalls,
     /// For each node, when it last answered, and how many operations the whole cluster had answered by then.
     last_answers: Vec<(Instant, u64)>,
-    queue_growth: QueueGrowth,
+    queue_growth: QueueGrowth, // Detects a server that falls further and further behind.
     /// Tracks the delays that the load generator itself caused.
     delays: GeneratorDelays,
     periods: Option<PeriodTracker>,
 }
 
 impl<'s> Measurement<'s> {
-    /// Begins a step at `rate` operations per second, or a closed loop if `None`. `nodes` holds each node's counters.
+    /// Begins a step at `rate` operations per second, or a closed loop if `None`. A `NodeShare` counts one node's
+    /// connections and answers. A `Kind` is a kind of operation, such as a read.
     pub(super) fn begin(
         session: &'s BenchSession,
         operations: &'s mut Operations,
@@ -71,19 +74,20 @@ impl<'s> Measurement<'s> {
         let Benchmark { warm_up, duration, arrivals, spike, .. } = session.benchmark;
         let interval_count = duration.as_secs().clamp(1, INTERVALS_MAX) as u32;
         let interval = duration / interval_count;
-        let log_offset = session.latency_log_start.elapsed() + warm_up;
+        let start_in_log = session.latency_log_start.elapsed() + warm_up;
         let intervals = (0..interval_count).map(|index| Interval {
-            span: log_offset + interval * index..log_offset + interval * (index + 1),
+            span: start_in_log + interval * index..start_in_log + interval * (index + 1),
             latencies: vec![Latencies::default(); Kind::SUPPORTED.len()],
         });
         let (kinds, intervals) = (Kind::names(), intervals.collect());
+        // `arrivals` says whether the times between operations are constant or random (Poisson).
         let rng = (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
         let rate_schedule_of = |rate: u32| {
             spike.map_or(Rate::Constant(rate.into()), |spike| spike.rate_schedule(rate, warm_up))
         };
         let start = Instant::now();
         let measured = start + warm_up..start + warm_up + duration;
-        let tracked = rate.filter(|_| session.benchmark.has_faults_or_spike());
+        let tracked = rate.filter(|_| session.benchmark.has_faults_or_spike()); // `None`: the step has no periods.
         let periods = tracked.map(|rate| PeriodTracker::new(session, rate, measured.start, faults));
         let spike_operations = spike.zip(rate).map(|(spike, rate)| spike.extra_operations(rate));
         Measurement {
@@ -107,7 +111,7 @@ impl<'s> Measurement<'s> {
                 spike_operations: spike_operations.unwrap_or(0.0),
                 duration,
                 kinds,
-                has_succeeded: vec![None; Kind::SUPPORTED.len()],
+                has_succeeded: vec![None; Kind::SUPPORTED.len()], // `None`: no such operation has ended yet.
                 intervals,
                 nodes,
                 ..Recording::default()
@@ -281,7 +285,7 @@ impl OperationSource for Measurement<'_> {
         self.delays.record_tick(now);
         self.shed_overdue(now);
         self.update_periods(now);
-        let expected = SILENT_OPERATIONS_MAX * self.last_answers.len() as u64;
+        let expected = ANSWERS_DURING_SILENCE_MAX * self.last_answers.len() as u64;
         for node in 0..self.last_answers.len() {
             let (time, completed) = self.last_answers[node];
             let is_silent =

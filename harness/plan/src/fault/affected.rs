@@ -69,9 +69,10 @@ macro_rules! impl_affected {
     };
 }
 
-impl_affected!(ImpairAct.links);
-impl_affected!(Reconfiguration.nodes);
+impl_affected!(ImpairAct.links); // Delays or drops packets on these links.
+impl_affected!(Reconfiguration.nodes); // Restarts these nodes with new settings.
 
+/// A scenario is a script of faults. It picks targets from `nodes`. No other fault may stop the `reserved` nodes.
 impl Affected for ScenarioAct {
     fn named_nodes(&self) -> &[String] {
         &self.reserved // All nodes, because a step of the scenario may target any.

@@ -1,5 +1,6 @@
 //! Starts and stops the *workers*: one task for each client of the plan. A worker sends generated operations, or
-//! replays a *script* (a fixed list of operations). Its *slot* holds its connection, and chooses the node.
+//! replays a *script* (a fixed list of operations). Its *slot* holds its connection, and chooses the node. Its
+//! *pacing* decides when each operation starts. `AbandonState` lets it test cancellation by hanging up on requests.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -39,8 +40,8 @@ impl Workers {
         Workers::start(plan, clients, recorder, slots, Instant::now(), &no_schedules)
     }
 
-    /// Starts a worker on each slot. Several copies of a script may run at once, so there can be more slots than
-    /// clients. `open_loops` has the send times of the *open-loop* workloads, which do not wait for replies.
+    /// Starts a worker on each slot. There can be more slots than clients, because several copies of a script may run
+    /// at once to make a rare bug more likely. `open_loops` has the send times of workloads that do not await replies.
     pub(crate) fn start(
         plan: &Plan,
         clients: &Clients,
@@ -53,14 +54,15 @@ impl Workers {
         let worker_count = slots.len() as u32;
         let pacings = (0..worker_count).zip(plan.clients.iter().cycle()).map(|(number, client)| {
             let spec = &plan.suite.workloads[client.workload];
-            let share = f64::from(spec.clients).recip();
+            let (rate, rate_fraction) = (spec.rate.as_ref(), f64::from(spec.clients).recip());
             let pacing = match (&script, open_loops.for_client(client)) {
                 (Some(script), _) => {
-                    Pacing::scripted(&plan.script, client.client, start, script.ended(number))
+                    let (client_id, ended_operations) = (client.client, script.ended(number));
+                    Pacing::scripted(&plan.script, client_id, start, ended_operations)
                 }
                 (None, Some(arrivals)) => Pacing::OpenLoop(arrivals),
                 (None, None) => {
-                    Pacing::closed_loop(spec.rate.as_ref(), share, start, (number, worker_count))
+                    Pacing::closed_loop(rate, rate_fraction, start, (number, worker_count))
                 }
             };
             (number, client, pacing)

@@ -15,15 +15,18 @@ pub(crate) fn downgrade_unconfirmed_losses(
     let rounds = Rounds::of(history);
     let last_rounds = rounds.all().iter().rev().unique_by(|round| &round.note.keyspace);
     let too_early = last_rounds.filter(|round| !round.is_past_deadline());
-    let mut unconfirmed = too_early.map(|round| round.note.keyspace.clone()).collect_vec();
-    // A history that records no rounds has a `Limits` note (a harness entry) that names the keyspace still being read.
-    unconfirmed.extend(history.notes_of::<Limits>().rev().find_map(|it| it.awaits_data).flatten());
+    let mut unfinished_keyspaces = too_early.map(|round| round.note.keyspace.clone()).collect_vec();
+    // Older histories record no rounds. There, the last note with `awaits_data` names the keyspace still being read.
+    let still_read = history.notes_of::<Limits>().rev().find_map(|note| note.awaits_data);
+    unfinished_keyspaces.extend(still_read.flatten());
     for (checker, finding) in checkers.iter().zip(findings) {
+        // `needs` says which data the checker expects, and by when. A checker with `obligations` has a deadline for
+        // each key. If the history records rounds, it has already compared them with those deadlines.
         let needs = checker.needs();
-        // A checker with `obligations` (per-key deadlines) applies them itself if the history records rounds.
+        let is_checked = |name: &String| finding.keyspace.as_ref().is_none_or(|own| own == name);
         let is_before_deadline = (rounds.all().is_empty() || needs.obligations.is_none())
-            && unconfirmed.iter().any(|it| finding.keyspace.as_ref().is_none_or(|own| own == it));
-        // Without any final reads, a missing set element may only mean that the clients' last reads were stale.
+            && unfinished_keyspaces.iter().any(is_checked);
+        // Set checkers await `Elements`. Without final reads, a missing element may only mean that a read was stale.
         let lacks_final_reads = needs.awaited_data == Some(AwaitedData::Elements)
             && history.start_of_final_reads().is_none();
         if (is_before_deadline || lacks_final_reads)

@@ -1,5 +1,5 @@
-//! Records containers that share a host name with others (replicas of one service), but received no traffic. The run
-//! did not test them, so each is recorded as a *gap* in coverage, which makes the verdict Unknown.
+//! Records two kinds of nodes that got no client requests. A *backend*, such as storage behind a router, is not meant
+//! to get any. An *idle replica* is a container that shares a host name with others, but received no traffic at all.
 
 use anyhow::Result;
 use checker::Reason;
@@ -7,7 +7,7 @@ use checker::notes::Backends;
 
 use crate::supervisor::Supervisor;
 
-/// Records the node groups that no client uses, such as storage behind a router, so reports do not call them idle.
+/// Records the backends: the nodes of each *role* (named node group) without clients. Reports then expect no requests.
 pub(crate) fn record_backends(supervisor: &Supervisor<'_>) -> Result<()> {
     let plan = supervisor.run.plan;
     let has_client = |node: &String| plan.clients.iter().any(|client| client.nodes.contains(node));
@@ -19,6 +19,7 @@ pub(crate) fn record_backends(supervisor: &Supervisor<'_>) -> Result<()> {
     supervisor.run.recorder.record_note(&Backends { nodes })
 }
 
+/// Records each idle replica on this machine as a *gap* (something left untested), which makes the verdict Unknown.
 pub(crate) fn record_gaps(supervisor: &mut Supervisor<'_>) -> Result<()> {
     let Supervisor { run, cluster, .. } = supervisor;
     for name in run.plan.suite.node_names() {

@@ -31,10 +31,11 @@ pub const NETWORK_MODE: &str = "a recorded crash state";
 /// Returns why the crash states of `suite` cannot be derived from a recording, or `None` if they can. Without a
 /// recording, each crash needs a *live run*: a normal run in which the server is really killed.
 pub fn live_runs_reason(suite: &Suite) -> Option<&'static str> {
-    let has_final_reads = suite.workloads.iter().all(|entry| {
+    let can_read_data_back = suite.workloads.iter().all(|entry| {
         let workload = entry.workload.build();
         let datatype = workload.describe().datatype;
         !matches!(datatype, Datatype::Custom | Datatype::Lock | Datatype::Watch)
+            // `final_checks` are a workload's own closing operations, which run only once.
             && workload.hooks().is_none_or(|hooks| hooks.final_checks().is_empty())
     });
     let reasons = [
@@ -42,11 +43,12 @@ pub fn live_runs_reason(suite: &Suite) -> Option<&'static str> {
         (!suite.cluster.hosts.is_empty(), "it runs on a host"),
         (!suite.support_node_names().is_empty(), "it has jobs or nodes without faults"),
         (!suite.expects_recovery(), "it expects no recovery"),
-        (!has_final_reads, "the data of its workloads cannot be read back"),
+        (!can_read_data_back, "the data of its workloads cannot be read back"),
     ];
     reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
 }
 
+/// The server under test (a cluster of one node), with its clients and the results of the last check.
 pub(super) struct Server {
     pub(super) plan: Arc<Plan>,
     pub(super) cluster: Cluster,

@@ -31,9 +31,9 @@ until the bug is fixed, and then with 0, or with 2 if the server now refuses its
 #[derive(Debug, Args)]
 #[command(after_help = AFTER_HELP)]
 pub(crate) struct ShrinkArguments {
-    /// Directory or bundle of an invalid run
+    /// Directory of an invalid run, or its archive from `schism bundle`
     directory: PathBuf,
-    /// Keep an anomaly of this checker; if omitted, of the one that the suite expects, or the first found
+    /// Checker whose anomaly must remain; if omitted, the one that the suite expects to fail, or the first that failed
     #[arg(long, value_name = "NAME")]
     checker: Option<String>,
     /// Time after which to stop, such as 90s or 10m; a number alone is seconds; if omitted, two minutes plus ten times the length of the plan
@@ -83,12 +83,13 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let start = Instant::now();
     let shrinker = ShrinkOptions {
         runs_per_candidate: arguments.times.into(),
-        was_replayed: false,
+        was_replayed: false, // So the shrinker first confirms that the whole plan fails.
         deadline: start + arguments.time_limit.unwrap_or(default_limit),
         scratch: batch::timestamped_dir(&out.with_file_name("shrinking")),
         output_file: out.clone(),
         executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
+    // A *signature* identifies an anomaly by its kind and its checker. `None` accepts any.
     let anomaly = AnomalyFilter { checker: arguments.checker.as_deref(), signature: None };
     let result = shrinker.run(plan, &directory, anomaly, &print_error);
     let SmallestPlan { plan, signature, rate: failure_rate } = result.map_err(|error| {
@@ -101,12 +102,12 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let network_flag = arguments.network_mode.as_argument();
     let repeat = format!("{} replay {}{}", program_name(), shell_word(&out), network_flag);
     print_text(&format!("Repeat  {repeat}"))?;
-    if let Some(bundle) = recorded.working_directory() {
-        print_text(&format!("        in {}", bundle.display()))?;
+    if let Some(unpacked_dir) = recorded.working_directory() {
+        print_text(&format!("        in {}", unpacked_dir.display()))?;
     }
     if arguments.result.results.is_some() {
         let copy = reporter.create_output_dir(&default_runs_dir())?.join("smallest.yaml");
-        batch::write_yaml(&plan, &copy).map_err(Failure::harness)?;
+        batch::write_yaml(&plan, &copy).map_err(Failure::harness)?; // `--results DIR` gets a copy of the plan.
     }
     // The report has one test case, which says that shrinking succeeded. So it is valid, although the plan fails.
     let (suite_name, case_name) = (&plan.suite.suite, format!("reproduces {signature}"));

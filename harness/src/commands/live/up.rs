@@ -52,7 +52,7 @@ const SAVED_SUITE: &str = "suite.yaml";
     Examples:\n  schism up\n  schism up etcd -- pytest"
 )]
 pub(crate) struct UpArguments {
-    /// A target, suite or Compose file, or several targets; default: the bundled store as a Dynamo with five nodes
+    /// A target, suite or Compose file, or several targets to run together; default: five nodes of the bundled store
     #[arg(value_name = "SOURCE", default_value = source::BUNDLED, hide_default_value = true)]
     sources: Vec<String>,
     /// The program to run in the cluster's network, and its arguments; default: your shell
@@ -67,7 +67,7 @@ pub(crate) struct UpArguments {
     /// Run no workload; the default for a target
     #[arg(long, conflicts_with = "workload")]
     no_workload: bool,
-    /// Do not prepare the servers for these faults
+    /// Start the servers without the clock library or FUSE disk that these faults need
     #[arg(long, value_enum, value_name = "FAULTS", value_delimiter = ',')]
     without: Vec<FaultPreparation>,
     #[command(flatten)]
@@ -96,6 +96,7 @@ enum FaultPreparation {
     Disk,
 }
 
+/// A session that is planned and has its run directory, but whose cluster has not started yet.
 struct PendingSession<'a> {
     arguments: &'a UpArguments,
     /// The suite to which the session's faults are added when it is saved. It keeps its workloads even if none runs.
@@ -111,9 +112,9 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
         preflight::check(&suite, arguments.network_mode)?;
         setup::prepare(&plan, &Terminal).map_err(Failure::harness)?;
         let sockets = SocketDirectory::open().map_err(Failure::usage)?;
-        let (name, listener) =
-            sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
-        // The run directory starts with a plan that has no faults, because the user has not injected any yet.
+        let (given_name, suite_name) = (arguments.name.as_deref(), &suite.suite);
+        let (name, listener) = sockets.bind(given_name, suite_name).map_err(Failure::usage)?;
+        // A `LiveRecording` lists the faults that the user has injected. There are none yet, so the plan has none.
         let plan_without_faults =
             Plan::resolve(LiveRecording::default().to_suite(&plan.suite), plan.seed);
         let directory = create_run_dir(&plan_without_faults, &arguments.runs, reporter)?;

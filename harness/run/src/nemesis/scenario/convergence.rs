@@ -15,6 +15,7 @@ use crate::POLL_INTERVAL;
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The check that is running, if any, and the reason why the previous one failed.
 #[derive(Default)]
 pub(super) struct ConvergenceQuery {
     task: JoinSet<Result<(), String>>,
@@ -61,7 +62,8 @@ async fn check(nodes: BTreeMap<String, NodeProbe>, compare_replicas: bool) -> Re
 async fn check_single_leaders(nodes: &BTreeMap<String, NodeProbe>) -> Result<(), String> {
     let mut leaders = BTreeMap::new();
     for (name, probe) in nodes {
-        // `ready_made` is set if the node's group runs one of schism's built-in targets, such as etcd.
+        // `ready_made` is set if the node's group runs a built-in target, such as etcd. `can_query_role` says whether
+        // its client can ask who leads. `Protocol::Command` is a client program that the user supplies.
         let reports_shard = match probe.node.group().ready_made {
             Some(target) => target.can_query_role,
             None => !matches!(probe.target.info.protocol, None | Some(Protocol::Command(_))),
@@ -70,7 +72,7 @@ async fn check_single_leaders(nodes: &BTreeMap<String, NodeProbe>) -> Result<(),
             continue;
         }
         let role = probe.role(NODE_TIMEOUT).await.map_err(|error| format!("{name}: {error:#}"))?;
-        let shard = (&probe.node.group().name, role.group);
+        let shard = (&probe.node.group().name, /* shard within the node group */ role.group);
         if role.leads
             && let Some(other) = leaders.insert(shard, name)
         {

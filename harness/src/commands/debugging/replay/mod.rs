@@ -37,7 +37,7 @@ use crate::output::{
 )]
 #[command(mut_arg("jobs", |arg| arg.default_value("2")))]
 pub(crate) struct ReplayArguments {
-    /// Run directory, crash state, bundle, or a plan such as plan.yaml
+    /// Run directory, crash state, archive from `schism bundle`, or a plan such as plan.yaml
     plan: PathBuf,
     /// Directory for the new runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
@@ -57,7 +57,7 @@ pub(crate) struct ReplayArguments {
     /// The bug's earlier frequency, such as 1/14, to judge whether passing runs prove a fix
     #[arg(long, value_name = "SHOWN/RUNS")]
     rate: Option<BugRate>,
-    /// Set by a parent schism process: run in the plan's directory, and show this command in the reports
+    /// Internal: the command that reports give for repeating the run; results then go beside the plan
     #[arg(long, hide = true, value_name = "COMMAND")]
     repeat: Option<String>,
     #[command(flatten)]
@@ -73,7 +73,8 @@ pub(crate) struct ReplayArguments {
 }
 
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
-    // With `--snapshot`, the findings of the replay are compared with those saved in that file.
+    // With `--snapshot`, the findings of the replay are compared with those saved in that file. `--exact` reproduces
+    // the recorded history, so its findings are as deterministic as those of a saved history.
     let origin =
         if arguments.exact.exact { FindingsOrigin::SavedHistory } else { FindingsOrigin::NewRun };
     let work = arguments.snapshot.with_comparison(origin, |reporter| {
@@ -90,7 +91,7 @@ fn dispatch_replay(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     match &recorded.kind {
-        RecordedRunKind::CrashState(None) => Err(missing_state_error()),
+        RecordedRunKind::CrashState(None) => Err(missing_state_error()), // An old archive without the data files.
         RecordedRunKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
             bail_usage!("--record and --exact need a run, not a crash state")
         }
