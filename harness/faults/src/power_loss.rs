@@ -30,6 +30,7 @@ impl Fault for PowerLoss {
             them only in part. Their connections vanish without a packet, and they answer nothing until they restart.",
         evidence: "the wait status of each process, and the bytes, files and directory entries discarded",
         example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
+        // No other fault may control its nodes' processes (`ReservesNodes`), except in a scenario (`SharesNodes`).
         tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes, FaultTag::InterceptsDisk],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[
@@ -40,7 +41,7 @@ impl Fault for PowerLoss {
     };
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.draw_group_act(cx, rng, |nodes| nodes)
+        spec.draw_group_act(cx, rng, |nodes| nodes) // One act affects all chosen nodes.
     }
 
     fn nemesis(nodes: Vec<String>) -> PowerLoss {
@@ -56,7 +57,8 @@ pub(super) fn discard_connections(cx: &mut FaultContext<'_>, node: &str) -> Resu
     Ok(())
 }
 
-/// Discards the connections and unsynced writes of the killed `node`. Returns a description of the lost data.
+/// Discards the connections and unsynced writes of the killed `node`. Returns a description of the lost bytes,
+/// files and `names` (changes to directory entries).
 pub fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
     discard_connections(cx, node)?;
     let (report, simulation_caveats) = cx.cluster.disk(node)?.lose_power(cx.fault)?;

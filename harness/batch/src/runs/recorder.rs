@@ -91,11 +91,12 @@ impl BatchRecorder {
 
     /// Returns a record with only this invocation.
     pub fn to_record(&self) -> BatchRecord {
-        self.record_in(self.directory().unwrap_or(Path::new(".")))
+        self.record_for(self.directory().unwrap_or(Path::new(".")))
     }
 
-    fn record_in(&self, directory: &Path) -> BatchRecord {
-        // A *batch* runs a selection of suites and seeds. Its runs' paths follow from those, so it needs no directory.
+    fn record_for(&self, directory: &Path) -> BatchRecord {
+        // The record names its own directory, so that the paths of its runs can be corrected if it is moved. A *batch*
+        // (a selection of suites and seeds) does not need that, because each run's path follows from suite and seed.
         let directory = (!self.invocation.is_batch()).then(|| directory.to_owned());
         let invocations = vec![Invocation { directory, ..self.invocation.clone() }];
         BatchRecord { calls: invocations, ..BatchRecord::default() }
@@ -109,11 +110,11 @@ impl BatchRecorder {
     /// Saves the record and its reports. The output directory gets only the reports whose path is `wanted`.
     pub fn save_with_reports(&self, wanted: impl Fn(&Path) -> bool) -> Result<()> {
         if let Some(directory) = self.results_dir() {
-            self.record_in(directory).save(directory, /* wanted */ |_| true)?;
+            self.record_for(directory).save(directory, /* wanted */ |_| true)?;
         }
         if let Some(directory) = self.output_dir.as_ref().map(Location::path) {
             let wanted = |name: &str| name == BatchRecord::FILE || wanted(&directory.join(name));
-            self.record_in(directory).save(directory, wanted)?;
+            self.record_for(directory).save(directory, wanted)?;
         }
         Ok(())
     }

@@ -20,7 +20,7 @@ pub struct LeftoverNode {
 
 impl Fault for LeftoverNode {
     type Options = CommonOptions;
-    type Act = String;
+    type Act = String; // The name of the node to wipe.
     type Nemesis = LeftoverNode;
 
     const INFO: FaultInfo = FaultInfo {
@@ -31,13 +31,13 @@ impl Fault for LeftoverNode {
         evidence: "wait status, whether its log names a leftover node, time to catch up",
         example: "leftover-node: { every: 4s, lasting: 3s }",
         requires: &[DISK_IDENTITY, Capability::Placement],
-        node_selection: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK, // One node at a time: two disks may hold all copies of a write.
         tags: &[
-            FaultTag::ReservesNodes,
+            FaultTag::ReservesNodes, // No other fault may control the node's process meanwhile.
             FaultTag::LosesDisk,
             FaultTag::CutsLinks,
             FaultTag::NeedsOneMachine,
-            FaultTag::AssumesFixedMembers,
+            FaultTag::AssumesFixedMembers, // `explore` does not combine it with membership changes.
         ],
         ..FaultInfo::DEFAULT
     };
@@ -70,7 +70,7 @@ impl Nemesis for LeftoverNode {
         let (config, node_dir) = (read_config(disk.node())?, disk.node().local_directory.clone());
         let started = foreign_cluster::start_leftover(config, &node_dir).await;
         self.stop_leftover = Some(started.context("failed to start the leftover node")?);
-        cx.cluster.start_and_watch(nodes).await?;
+        cx.cluster.start_and_watch(nodes).await?; // Waits until the node accepts or refuses its disk.
         Ok(())
     }
 

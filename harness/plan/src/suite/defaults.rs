@@ -12,10 +12,10 @@ impl Suite {
     /// Unsets the keys that equal their default, except those that `unset_defaults_of_target` handles.
     pub(super) fn unset_defaults(&mut self) {
         self.expect_recovery.take_if(|is_expected| *is_expected);
-        if let Some(record) = &mut self.record {
-            record.memory_mb.take_if(|mb| *mb == vm::RecordOptions::default().memory_mb());
+        if let Some(recording_vm) = &mut self.record {
+            recording_vm.memory_mb.take_if(|mb| *mb == vm::RecordOptions::default().memory_mb());
         }
-        self.timeouts.unset_defaults(self.phases.quiesce);
+        self.timeouts.unset_defaults(self.phases.quiesce); // `recovery` defaults to at least this time to converge.
         self.cluster.unset_store_defaults();
         let bundled_store = TargetSpec::Named(store_options::BUNDLED_STORE_NAME.into());
         self.cluster.target.take_if(|spec| *spec == bundled_store);
@@ -34,8 +34,8 @@ impl ClusterSpec {
     /// Unsets the keys whose default depends on the target's capabilities. *Requires* a valid target.
     pub(super) fn unset_defaults_of_target(&mut self) {
         // `append-holes` lets a power loss drop any sector of an append. Only the bundled store has it on by default.
-        let default = !self.supports(Capability::FileOperations);
-        self.append_holes.take_if(|value| *value == default);
+        let is_bundled_store = !self.supports(Capability::FileOperations); // External targets have it.
+        self.append_holes.take_if(|value| *value == is_bundled_store);
     }
 
     fn unset_store_defaults(&mut self) {

@@ -14,7 +14,7 @@ use crate::evidence::workload_history::{is_in_keyspace, is_test_command};
 use crate::history::recorder::{Observer, Recorder};
 use crate::lock;
 
-/// A peer needs this many successes per error. A node with more errors may serve only the keys that it leads.
+/// A peer needs this many successes per error. A node with more errors perhaps serves only the keys that it leads.
 const SUCCESSES_PER_ERROR_MIN: u64 = 8;
 /// A node that had no errors before the faults *relapses* (is unavailable again) after this many errors in a row.
 const RELAPSE_ERRORS: u64 = 3;
@@ -34,7 +34,7 @@ pub(crate) struct WorkloadStats {
     pub(crate) healed_at: u64,
     /// All operations together, except those for which `Workload::classify` returns no kind.
     pub(crate) all: OperationSeries,
-    /// One series for all reads, one for all updates, and one for each function (such as `cas`) under its name.
+    /// The outcomes of all reads, of all updates, and of each function (such as `cas`) under its name.
     pub(crate) by_kind: BTreeMap<OperationKind, OperationSeries>,
     /// The kinds of the operations in flight, except those that began before the last fault ended.
     in_flight: BTreeMap<Process, Option<OperationKind>>,
@@ -42,7 +42,7 @@ pub(crate) struct WorkloadStats {
     pub(crate) blocked_processes: BTreeSet<Process>,
 }
 
-/// The outcomes of one kind of operation, for the whole cluster and for each node.
+/// A *series* holds the outcomes of one kind of operation, for the whole cluster and for each node.
 #[derive(Clone, Default)]
 pub(crate) struct OperationSeries {
     pub(crate) cluster: OperationsAfterFaults,
@@ -55,14 +55,14 @@ pub(crate) struct OperationSeries {
 struct NodeStats {
     successes: u64,
     /// How often it succeeded right after another node. Peers often do; a new leader does so only once.
-    turns: u64,
+    takeovers: u64,
     /// The number of errors after the node's first success.
     errors: u64,
-    has_failed_last: bool,
+    has_latest_failed: bool,
     after_faults: OperationsAfterFaults,
 }
 
-/// The operations that began after the last fault.
+/// The operations that began after the last fault. Times are nanoseconds since the run began.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct OperationsAfterFaults {
     pub(crate) first_attempt: Option<u64>,
@@ -187,9 +187,9 @@ impl WorkloadStats {
     /// and a node that rejects requests later may just be a follower.
     pub(crate) fn peers(&self, kind: &OperationKind) -> BTreeSet<&str> {
         let series = self.by_kind.get(kind);
-        // Reads may be too rare to show turns, so any operation counts, as long as the node does not reject reads.
-        let turns = if *kind == OperationKind::Read { Some(&self.all) } else { series };
-        turns.map_or_default(|it| it.peers(series))
+        // Reads may be too rare to show takeovers, so any operation counts, as long as the node does not reject reads.
+        let counted = if *kind == OperationKind::Read { Some(&self.all) } else { series };
+        counted.map_or_default(|it| it.peers(series))
     }
 }
 
@@ -209,12 +209,12 @@ impl OperationSeries {
         if have_faults_begun || event.kind == Kind::Invoke {
             return;
         }
-        node.has_failed_last = event.kind != Kind::Ok;
-        if node.has_failed_last {
+        node.has_latest_failed = event.kind != Kind::Ok;
+        if node.has_latest_failed {
             node.errors += u64::from(node.successes > 0);
         } else {
             node.successes += 1;
-            node.turns += u64::from(self.last_serving_node != *name);
+            node.takeovers += u64::from(self.last_serving_node != *name);
             self.last_serving_node.clone_from(name);
         }
     }
@@ -223,10 +223,10 @@ impl OperationSeries {
     pub(crate) fn peers(&self, refusal_series: Option<&OperationSeries>) -> BTreeSet<&str> {
         let seldom_fails = |name: &str| {
             refusal_series.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
-                !node.has_failed_last && node.successes >= node.errors * SUCCESSES_PER_ERROR_MIN
+                !node.has_latest_failed && node.successes >= node.errors * SUCCESSES_PER_ERROR_MIN
             })
         };
-        let peers = self.nodes.iter().filter(|(name, node)| node.turns > 1 && seldom_fails(name));
+        let peers = self.nodes.iter().filter(|(name, it)| it.takeovers > 1 && seldom_fails(name));
         let peers: BTreeSet<_> = peers.map(|(name, _)| name.as_str()).collect();
         if peers.len() > 1 { peers } else { BTreeSet::new() }
     }

@@ -1,6 +1,6 @@
 //! Extends the *warm-up*, the phase before the faults, until each workload has written data that faults could lose.
-//! Some workloads have no plain updates. They must instead succeed once with each kind of operation that might change
-//! data. One such kind is a *test command*: a user's program that runs as a single operation.
+//! An *update* is an operation that is known to store data. A workload without updates must instead succeed once with
+//! each kind of operation that might change data, such as a *test command*: a user's program run as one operation.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -30,7 +30,7 @@ struct PendingWorkload {
     keyspace: String,
     missing: Vec<OperationKind>,
     in_flight: BTreeMap<Process, OperationKind>,
-    has_completions: bool,
+    has_any_ended: bool,
 }
 
 impl WarmUp {
@@ -40,7 +40,7 @@ impl WarmUp {
         let configs =
             if plan.faults_await_first_writes() { &plan.suite.workloads[..] } else { &[] };
         for (index, config) in configs.iter().enumerate() {
-            // Sample the workload's generator to learn which kinds of operations it produces.
+            // Sample the workload's generator until an update appears, to learn which kinds it produces.
             let sampler = OperationSampler::new(plan, index, /* generator */ None);
             let kinds = sampler.sample_kinds_until(&OperationKind::Update);
             pending.push(PendingWorkload {
@@ -48,7 +48,7 @@ impl WarmUp {
                 workload: config.workload.build(),
                 keyspace: config.workload.keyspace().to_owned(),
                 in_flight: BTreeMap::new(),
-                has_completions: false,
+                has_any_ended: false,
             });
         }
         pending.retain(|workload| !workload.missing.is_empty());
@@ -61,7 +61,7 @@ impl WarmUp {
     pub(crate) fn describe_awaited(&self, extension: Duration) -> Option<String> {
         let pending = lock(&self.pending);
         // Even after the timeout, wait for a workload's first operation to end, because a test command may take long.
-        let is_starting = |it: &PendingWorkload| !it.has_completions && !it.in_flight.is_empty();
+        let is_starting = |it: &PendingWorkload| !it.has_any_ended && !it.in_flight.is_empty();
         let first = pending.iter().find(|it| extension < self.timeout || is_starting(it))?;
         Some(format!("a successful {} of {}", first.missing[0], first.keyspace))
     }
@@ -80,12 +80,12 @@ impl Observer for Vec<PendingWorkload> {
 impl PendingWorkload {
     fn observe(&mut self, key: &str, event: &Event) {
         if event.kind == Kind::Invoke {
-            let kind = self.workload.classify(&event.f, key, &event.value);
+            let kind = self.workload.classify(&event.f, key, &event.value); // `f` names the operation.
             let awaited = kind.filter(|kind| self.missing.contains(kind));
             return self.in_flight.extend(awaited.map(|kind| (event.process, kind)));
         }
         let Some(kind) = self.in_flight.remove(&event.process) else { return };
-        self.has_completions = true;
+        self.has_any_ended = true;
         // A compare-and-set that did not match is `Ok`, but does not confirm an update.
         let has_succeeded = event.kind == Kind::Ok && kind.is_confirmed_by(&event.f, &event.value);
         // A failed test command has already found a bug, so there is no point in waiting for it to succeed.
@@ -96,7 +96,8 @@ impl PendingWorkload {
     }
 }
 
-/// Some plans have a fixed warm-up. If a fault came before any update, this reports that data loss went untested.
+/// Reports that data loss went untested, if a fault came before any update. That can happen where the warm-up is not
+/// extended: in a plan whose script fixes the timing, or in a suite that sets the warm-up to zero.
 pub(crate) fn record_early_faults(
     run: RunContext<'_>,
     workload: &dyn Workload,

@@ -23,8 +23,8 @@ use super::symptom::{self, SUMMARY_CHARS};
 const UPDATES_PER_WORKLOAD: usize = 2;
 /// The maximum number of operations drawn from a generator while looking for updates.
 const DRAWS_MAX: usize = 1_000;
-const LOG_LINES: usize = 20;
-
+const LOG_TAIL_LINES: usize = 20;
+/// Separates the failures in a summary that lists several.
 const SEPARATOR: &str = Symptom::SEPARATOR;
 
 /// Why a check ended early because of the server. Any other error type means a failure of the harness.
@@ -43,13 +43,15 @@ pub(super) enum CheckStopped {
 }
 
 impl Server {
-    /// Carries out `steps` on the stopped server, and may leave it running. Returns the *symptom* (the kind and summary
-    /// of a failure), or `None` if the server passed.
+    /// Carries out `steps` on the stopped server, and may leave it running. The `Outcome` is the *symptom* (the kind
+    /// and summary of a failure), or `None` if the server passed. With `Steps::ReadCorrupted`, the server's files were
+    /// corrupted on purpose, so it may answer with an error.
     pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
         self.session.record_note(&CrashState { corrupted: steps == Steps::ReadCorrupted });
         let suite = &self.plan.suite;
         let timeouts = suite.workloads.iter().map(|workload| workload.timeout);
         let longest = timeouts.fold(suite.connect_timeout(), Duration::max);
+        // A request may take a quarter of the time allowed for recovery, or longer if the suite's timeouts say so.
         self.session.timeout = self.timeout.unwrap_or(longest.max(suite.recovery_timeout() / 4));
         let (result, prefix) = match (self.verify_first_start(steps).await, steps) {
             (Ok(()), Steps::All) => {
@@ -87,8 +89,8 @@ impl Server {
             }
             // Append a server failure to the summary, but not a timeout. The caller may have shortened the timeout, and
             // it does not retry with the full one once data is wrong. So the server may only have been slow.
-            let definite = failure.filter(|it| it.kind == SymptomKind::Violation && !has_timed_out);
-            if let Some(failure) = definite {
+            let proven = failure.filter(|it| it.kind == SymptomKind::Violation && !has_timed_out);
+            if let Some(failure) = proven {
                 wrong_data.summary.extend([SEPARATOR, &failure.summary]);
             }
             return Ok(Some(prefixed(wrong_data)));
@@ -102,7 +104,7 @@ impl Server {
         Ok(Some(Symptom { detail: self.log_tail(), ..failure }))
     }
 
-    /// Runs the checkers on the history so far, stores their results in `findings`, and returns the history.
+    /// Checks the history so far, reusing no saved results. Stores the results in `findings`, and returns the history.
     fn update_findings(&mut self) -> Result<History> {
         let history = self.session.history()?;
         let file = self.directory.path().join("checked.jsonl");
@@ -171,7 +173,7 @@ impl Server {
 
     fn log_tail(&self) -> String {
         let log = logs::tail(&self.log(), 1 << 20).unwrap_or_default();
-        log.lines().tail(LOG_LINES).map(|it| one_line(it, 400)).join("\n")
+        log.lines().tail(LOG_TAIL_LINES).map(|it| one_line(it, 400)).join("\n")
     }
 
     /// Records the matches of `fail-on-log` and the server's own assertions.

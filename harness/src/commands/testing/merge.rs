@@ -45,12 +45,13 @@ pub(crate) struct MergeArguments {
 pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let mut merged = BatchRecord { merged: true, ..BatchRecord::default() };
     let mut explorations = ExplorationShards::default();
-    for file in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
-        // Collect the exploration beside the record. Any error in reading either is listed in `merged.unread`.
-        let dir = file.iter().filter_map(|file| file.parent());
-        let shard_errors = dir.flat_map(|dir| explorations.add(&Path::new(".").join(dir)));
+    for found in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
+        // `found` is the path of a record, or an error. Read the record and the exploration beside it. Each error
+        // becomes a note in `merged.unread`, the report's list of what could not be merged.
+        let record_dir = found.iter().filter_map(|file| file.parent());
+        let shard_errors = record_dir.flat_map(|dir| explorations.add(&Path::new(".").join(dir)));
         let errors: Vec<_> = shard_errors.map(Err).collect();
-        for record in errors.into_iter().chain([file.and_then(|file| read_record(&file))]) {
+        for record in errors.into_iter().chain([found.and_then(|file| read_record(&file))]) {
             merged.merge_from(record.unwrap_or_else(|error| {
                 let note = format!("Not merged: {}.", format_error_chain(&error));
                 BatchRecord { unread: vec![note], ..BatchRecord::default() }
@@ -70,6 +71,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         Err(error) => merged.unread.push(format!("Not united: {}.", format_error_chain(&error))),
     }
     for exploration in &merged.explorations {
+        // Mask or move away the secrets in the exploration's directory (`home`), because CI may upload it.
         withhold_secrets(&exploration.home, &default_runs_dir(), options.include_secrets)?;
     }
     merged.save(&directory, |_report_file| true).map_err(Failure::harness)?;

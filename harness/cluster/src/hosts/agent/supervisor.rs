@@ -28,7 +28,8 @@ const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
 struct Supervisor {
     node_directory: PathBuf,
-    instance: Option<Instance>,
+    instance: Option<Instance>, // The node's process and data directory, once they are created.
+    /// Measures how long this host's disk takes for an fsync, from `NodeCall::WatchDisk` until `NodeCall::SlowestSync`.
     sync_watch: Option<FsyncWatch>,
     /// The node's log, positioned after the output that was already read.
     log: File,
@@ -75,10 +76,11 @@ impl Supervisor {
                 self.instance = Some(instance);
                 Value::Null
             }),
+            // A `Request` concerns the node's machine, such as its files. An `Order` controls the node's process.
             NodeCall::Request(request) => instance.and_then(|node| node.handle_request(request)),
             NodeCall::Order(command) => async { instance?.execute(command).await }.await,
             NodeCall::Run { environment, words: argv, timeout } => {
-                return self.reply_later(call_id, async move {
+                return self.spawn_reply(call_id, async move {
                     command::run(&argv, &environment, timeout).await
                 });
             }
@@ -88,17 +90,17 @@ impl Supervisor {
             }
             NodeCall::SlowestSync => {
                 let watch = self.sync_watch.take().context("the disk has no fault injection layer");
-                return self.reply_later(call_id, async { watch?.finish().await });
+                return self.spawn_reply(call_id, async { watch?.finish().await });
             }
-            NodeCall::ReadClock { client, timeout } => {
-                return self.reply_later(call_id, clocks::measure_clock_offset(client, timeout));
+            NodeCall::ReadClock { client: address, timeout } => {
+                return self.spawn_reply(call_id, clocks::measure_clock_offset(address, timeout));
             }
         };
         self.send_status();
         self.send(FromAgent::reply(call_id, result));
     }
 
-    fn reply_later<T: Serialize>(
+    fn spawn_reply<T: Serialize>(
         &self,
         call_id: u64,
         work: impl Future<Output = Result<T>> + Send + 'static,
@@ -115,7 +117,7 @@ impl Supervisor {
         let Some(instance) = &mut self.instance else { return };
         // If the process cannot be inspected, the next command fails and reports the cause.
         let exit = instance.exit_status().unwrap_or_default();
-        let status = ProcessStatus { exit, waited: instance.cpu_wait() };
+        let status = ProcessStatus { exit, waited: instance.cpu_wait() }; // Time spent waiting for a CPU.
         // Split long output, and report an exit only in the last message. After a read error, the next call continues.
         let log_length = self.log.metadata().map_or(0, |file| file.len());
         while (&self.log)

@@ -1,13 +1,15 @@
 //! Decides when a stage of the final reads (the reads after the faults) ends. A stage repeats one kind of read for one
 //! workload in rounds, each of which asks every node. A round "passes" if no data or answer is left to wait for.
 //! - Missing data is read again until a deadline. If a round that begins after that still lacks it, it is a violation.
-//! - An overloaded machine may stall the nodes. Client reads then get more time to return data that the replicas hold.
+//! - If an overloaded machine stalls the nodes, ordinary reads get more time to return what the nodes' own copies hold.
 //! - If a node must answer but does not, it is asked again until a timeout.
 //! - The stage ends after three passing rounds in a row. They must read all keys, and begin after the time that the
-//!   suite allows for `background-work`.
+//!   suite's key `background-work` allows for the servers' background tasks.
 //! - A replica that *regresses* (loses data it had shown) may be resyncing. Then 8 rounds must pass after the deadline.
 //!
-//! A round's `note` is its record in the history, and `note.reads` is its kind. All times are in nanoseconds.
+//! The kinds of stages, in order, are `Local` (each node's own copy), `Comparison` (of the nodes' replies), `Ordinary`
+//! (as clients read), `Transactions` and `Drain`. An *obligation* is data that a checker requires the reads to return.
+//! A round's `note` in the history has its kind in `reads`, and its deadline in `due`. All times are in nanoseconds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,7 +32,7 @@ const ROUNDS_AFTER_REGRESSION: usize = 8;
 /// While some keys still miss data, a round reads only a sample of at most this many of them.
 const SAMPLE_KEYS: usize = 64;
 /// The mean pause between rounds that pass, and the shortest mean pause after a round that does not.
-const PAUSE: u64 = nanos(Duration::from_millis(100));
+const MEAN_PAUSE: u64 = nanos(Duration::from_millis(100));
 const REGRESSION_PAUSE_MAX: u64 = nanos(Duration::from_secs(1));
 /// The shortest stall of the machine that counts. A shorter one cannot make a request between nodes time out.
 const STALL_MIN: u64 = nanos(Duration::from_millis(200));
@@ -44,6 +46,7 @@ pub(super) struct ReadStage<'a> {
     rounds: Vec<RoundAnswers<'a>>,
     /// Whether any check depends on this stage's reads. If not, one round is enough.
     has_obligations: bool,
+    /// The expected data that the latest round lacks.
     misses: MissedObligations,
 }
 
@@ -87,7 +90,7 @@ impl<'a> ReadStage<'a> {
         self.own_rounds().last()
     }
 
-    /// Returns the stage's deadline, and when to give up on the stage. Once a round begins past the deadline, it stays.
+    /// Returns the stage's deadline, and when to give up. The deadline is fixed once a round has begun after it.
     fn deadlines(&self) -> StageDeadlines {
         if let Some(last) = self.last_round().filter(|last| last.round.is_past_deadline()) {
             return StageDeadlines { deadline: last.round.note.due, give_up_at: u64::MAX };
@@ -187,7 +190,7 @@ impl<'a> ReadStage<'a> {
                 None => (format!("{keyspace} to converge (`phases.quiesce`)"), latest),
             };
             let waited = last.ended - self.own_rounds()[0].round.began;
-            let pause = self.jitter((waited / 2).min(quiesce / 8).max(PAUSE));
+            let pause = self.jitter((waited / 2).min(quiesce / 8).max(MEAN_PAUSE));
             let deadlines = [due.deadline.min(due.give_up_at), latest].into_iter();
             let until =
                 deadlines.filter(|it| *it > last.round.began).fold(last.ended + pause, u64::min);
@@ -205,11 +208,11 @@ impl<'a> ReadStage<'a> {
             return WaitRequest { until, awaited: Some((awaited, until)) };
         }
         let pause = if self.misses.has_regressed {
-            (quiesce / 16).clamp(PAUSE, REGRESSION_PAUSE_MAX)
+            (quiesce / 16).clamp(MEAN_PAUSE, REGRESSION_PAUSE_MAX)
         } else if last.round.note.is_sample || self.cx.cluster_state.target == TargetState::Idle {
             0
         } else {
-            PAUSE
+            MEAN_PAUSE
         };
         WaitRequest { until: last.ended + self.jitter(pause), awaited: None }
     }

@@ -1,5 +1,6 @@
 //! Detects the events (`Trigger`s) that the `await` steps of a *scenario*, a scripted sequence of faults, wait for.
-//! `NodeBindings` map selectors such as `leader` to nodes. `RoundContext` holds the cluster and the fault scheduler.
+//! `NodeBindings` map selectors such as `leader` to nodes. A *round* is one pass through the steps, and `RoundContext`
+//! holds its cluster and fault scheduler. The error `ImpossibleStep` ends only the round, not the run.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -21,12 +22,13 @@ use super::round::ImpossibleStep;
 use crate::history::recorder::Observer;
 use crate::lock;
 
-/// Listens for one event on some nodes. The scenario polls it with `has_fired`, which never blocks.
+/// Listens for one event on some nodes. The scenario polls it with `has_fired`, which never blocks. It fires when
+/// replicas agree, a node exits, a log line matches, a new file operation matches, or enough operations succeed.
 pub(super) enum TriggerListener {
     Convergence(ConvergenceQuery),
     Exit(Vec<String>),
     Log(Vec<Watcher>),
-    File { pattern: FilePattern, nodes: Vec<String>, initial_count: u64 },
+    File { pattern: FilePattern, nodes: Vec<String>, count_at_start: u64 },
     Operations { countdown: Arc<Mutex<Countdown>>, count: u64, deadline: Option<Instant> },
 }
 
@@ -56,8 +58,8 @@ impl TriggerListener {
             }
             Trigger::File { pattern, nodes } => {
                 let nodes = select(nodes)?;
-                let initial_count = count_file_operations(cx.cluster, &nodes, pattern)?;
-                TriggerListener::File { pattern: pattern.clone(), nodes, initial_count }
+                let count_at_start = count_file_operations(cx.cluster, &nodes, pattern)?;
+                TriggerListener::File { pattern: pattern.clone(), nodes, count_at_start }
             }
             Trigger::Operations { count, names, at_most, nodes } => {
                 let (names, nodes, pending) = (names.clone(), select(nodes)?, BTreeSet::new());
@@ -85,8 +87,8 @@ impl TriggerListener {
             TriggerListener::Convergence(query) => query.poll(cx),
             TriggerListener::Exit(nodes) => nodes.iter().any(|node| !cx.cluster.is_running(node)),
             TriggerListener::Log(logs) => logs.iter_mut().any(|log| log.poll().unwrap_or(false)),
-            TriggerListener::File { pattern, nodes, initial_count } => {
-                count_file_operations(cx.cluster, nodes, pattern)? > *initial_count
+            TriggerListener::File { pattern, nodes, count_at_start } => {
+                count_file_operations(cx.cluster, nodes, pattern)? > *count_at_start
             }
             TriggerListener::Operations { countdown, count, deadline } => {
                 let remaining = lock(countdown).remaining;

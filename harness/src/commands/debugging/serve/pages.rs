@@ -19,6 +19,7 @@ use super::root::DocumentRoot;
 
 pub(super) const HTML_MEDIA_TYPE: &str = "text/html; charset=utf-8";
 
+/// The served directory, and a cached index of the runs below it.
 #[derive(Debug)]
 pub(super) struct Site {
     root: DocumentRoot,
@@ -44,7 +45,7 @@ impl Site {
     }
 
     fn catalogue(&self) -> Catalogue {
-        // The index is only a cache, so a poisoned lock is harmless.
+        // The *catalogue* lists all runs below the root. The index only caches it, so a poisoned lock is harmless.
         self.index.lock().unwrap_or_else(PoisonError::into_inner).catalogue(&self.root)
     }
 
@@ -99,7 +100,8 @@ impl Site {
     }
 }
 
-/// Opens a file and guesses its media type. Unknown text is `text/plain`, so that browsers show it inline.
+/// Opens a file and guesses its media type. Unless the extension is known, a NUL in the first 512 bytes marks the file
+/// as binary. Any other file is `text/plain`, so that browsers show it inline.
 fn open(path: &Path) -> io::Result<HttpReply> {
     let (file, mut head) = (File::open(path)?, [0; 512]);
     let length = file.read_at(&mut head, 0)?;

@@ -41,11 +41,11 @@ pub(super) struct GateArguments {
     /// Repeat the benchmark so many times, each on a new cluster [default with --baseline: 5]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(RUNS_PER_SIDE_MIN as u64..=ROUNDS_MAX as u64))]
     rounds: Option<u64>,
-    /// Compare with the directory of an earlier --rounds that passed, or with another build of the server, which alternates with this one
+    /// What to compare with: the result directory of a passed `bench --rounds`, or another build of the server
     #[arg(long, value_name = "PATH")]
     baseline: Option<PathBuf>,
     /// How much worse a metric may be, such as p99=20%,throughput=5%. A percentage alone applies to p50 and p99, or to
-    /// the throughput of a closed loop [default: 10%]
+    /// throughput if no request rate is set (closed-loop) [default: 10%]
     #[arg(long, value_delimiter = ',', requires = "baseline")]
     tolerance: Vec<Tolerance>,
     /// The build to measure, in place of the target's `program`
@@ -58,7 +58,9 @@ impl GateArguments {
         self.rounds.is_some() || self.baseline.is_some() || self.candidate.is_some()
     }
 
-    fn check(&self, benchmark: &Benchmark, is_external: bool) -> Result<()> {
+    /// Rejects options that do not fit the benchmark. A benchmark has one *step* for each request rate, and a *ramp*
+    /// chooses its rates as it goes. Faults or a *spike* (a brief overload) divide a step into *periods*.
+    fn validate(&self, benchmark: &Benchmark, has_address: bool) -> Result<()> {
         ensure!(
             !benchmark.rates.contains(&Pace::Ramp),
             "rounds need the same steps each time: give --rates, such as 1000 or closed-loop, instead of a ramp"
@@ -73,7 +75,7 @@ impl GateArguments {
             ensure!(path.exists() || may_be_remote, "{} does not exist", path.display());
         }
         ensure!(
-            !is_external || self.baseline.as_ref().is_none_or(|path| path.is_dir()),
+            !has_address || self.baseline.as_ref().is_none_or(|path| path.is_dir()),
             "with --address, the baseline must be a stored result"
         );
         Ok(())
@@ -84,10 +86,11 @@ impl GateArguments {
     }
 
     /// Returns the gaps that are known before the first round. `stored` are the rounds of a stored baseline.
+    /// Those are not *paired* with the candidate's (run alternately on one machine), so the machines are compared too.
     fn gaps_before_running(&self, benchmark: &Benchmark, stored: &[BenchRound]) -> Vec<Undecided> {
-        let rates = benchmark.rates.iter().map(|pace| Step::name_of(pace.rate()));
+        let step_names = benchmark.rates.iter().map(|pace| Step::name_of(pace.rate()));
         let planned = RunConditions::planned(&benchmark.description(), Some(describe_machine()))
-            .with_rates(rates);
+            .with_rates(step_names);
         let baseline = BenchRound::gate_conditions(stored);
         let mut gaps = conditions::gaps(&baseline, &[planned], /* are_paired */ false);
         let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
@@ -102,7 +105,7 @@ pub(super) fn run(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let (options, benchmark) = (&arguments.gate, &prepared.benchmark);
-    options.check(benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
+    options.validate(benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
     let stored = options.baseline.as_deref().filter(|path| path.is_dir()).map(read_stored);
     let stored = stored.transpose().map_err(Failure::usage)?.unwrap_or_default();
     ensure_gaps_waived(options.gaps_before_running(benchmark, &stored), &benchmark.suite.waive)?;

@@ -83,6 +83,7 @@ pub(super) fn check_history<'a>(
     let plan = run.and_then(|run| run.load_plan_for_check().ok());
     let all_waivers = plan.iter().flat_map(|plan| &plan.suite.waive).chain(waivers);
     let result = HistoryResult::new(path, selected, &all_waivers.cloned().collect_vec());
+    // `known_failures` are the bugs that the suite expects. A *symptom* groups the anomalies that look like one bug.
     let known_failures = plan.as_ref().map(|plan| &plan.suite.known_failures);
     let symptoms = results::Symptom::all(&result.findings, Some(&history), /* known */ None);
     Ok(HistoryResult {
@@ -101,29 +102,29 @@ impl HistoryCheck<'_> {
         if let Some(path) = &self.arguments.certificate {
             certificate::ensure_safe_to_write(&self.guard, path).map_err(Failure::usage)?;
         }
-        let mut reading = self.read(Order::Recorded).map_err(Failure::usage)?;
-        self.record_input_problems(&reading.history);
+        let mut timed = self.read(Order::Recorded).map_err(Failure::usage)?; // In line order.
+        self.record_input_problems(&timed.history);
         // A *certificate* is a saved proof of a verdict. With `--verify`, it is checked in place of a new search.
         let mut selected = if let Some(path) = &self.arguments.verify {
-            certificate::verify(&reading.history, path, self.run).map_err(Failure::usage)?
+            certificate::verify(&timed.history, path, self.run).map_err(Failure::usage)?
         } else {
-            self.check(&mut reading)?
+            self.check(&mut timed)?
         };
         if let Some(first) = self.gaps.first() {
             let finding = Finding::unknown(INPUT_FINDING, first);
             selected.findings.push(finding.with_undecided(self.gaps.clone()));
         }
         selected.not_checked.append(&mut self.not_checked);
-        selected.not_checked.extend(results::batch::Scope::gaps_in(&reading.history));
-        Ok((reading.history, selected))
+        selected.not_checked.extend(results::batch::Scope::gaps_in(&timed.history));
+        Ok((timed.history, selected))
     }
 
     fn read(&self, order: Order) -> anyhow::Result<TimedHistory> {
         let CheckArguments { format, tuples, .. } = *self.arguments;
-        let reading =
+        let timed =
             reading::read(order, &self.source.files, format.map(Format::from), tuples.into())?;
-        let history = self.arguments.normalize_history(reading.history, self.run.is_some());
-        Ok(TimedHistory { history, ..reading })
+        let history = self.arguments.normalize_history(timed.history, self.run.is_some());
+        Ok(TimedHistory { history, ..timed })
     }
 
     fn warn(&mut self, warning: String) {
@@ -149,41 +150,41 @@ impl HistoryCheck<'_> {
         }
     }
 
-    fn check(&mut self, reading: &mut TimedHistory) -> Result<SelectedFindings, Failure> {
+    fn check(&mut self, timed: &mut TimedHistory) -> Result<SelectedFindings, Failure> {
         let (start, budget) =
             (Instant::now(), TimeBudget::start(self.arguments.checkers.time_budget));
         let settings = self.arguments.checker_settings(budget.budget());
-        let mut selected = selection::check(self.run, &reading.history, self.arguments, &settings)?;
-        if reading.history.times_go_back() {
-            self.check_in_time_order(reading, &mut selected, &settings)?;
+        let mut selected = selection::check(self.run, &timed.history, self.arguments, &settings)?;
+        if timed.history.times_go_back() {
+            self.check_in_time_order(timed, &mut selected, &settings)?;
         }
         let duration = start.elapsed();
         if self.run.is_none() && is_violated(&selected) {
-            self.reject_ambiguous_fields(&reading.history)?;
+            self.reject_ambiguous_fields(&timed.history)?;
         }
         if is_violated(&selected)
-            && let Some(warning) = checker::mixed_types(&reading.history)
+            && let Some(warning) = checker::mixed_types(&timed.history)
         {
             self.warn(warning);
         }
-        self.not_checked.extend(self.unchecked_cas_note(&reading.history, &selected));
-        self.write_files(&reading.history, &mut selected, &settings).map_err(Failure::usage)?;
+        self.not_checked.extend(self.unchecked_cas_note(&timed.history, &selected));
+        self.write_files(&timed.history, &mut selected, &settings).map_err(Failure::usage)?;
         if self.arguments.stats {
-            print_error(&reading.stats(duration));
+            print_error(&timed.stats(duration));
         }
         Ok(selected)
     }
 
     /// Checks the history again in timestamp order. A violation counts only if both orders have one. If only line order
-    /// has one, the sorted history and its findings replace `reading` and `selected`.
+    /// has one, the sorted history and its findings replace `timed` and `selected`.
     fn check_in_time_order(
         &mut self,
-        reading: &mut TimedHistory,
+        timed: &mut TimedHistory,
         selected: &mut SelectedFindings,
         settings: &CheckSettings,
     ) -> Result<(), Failure> {
         let not_checked = "the order of the timestamps, which contradicts that of the lines";
-        if !is_violated(selected) && !may_be_concatenated(&reading.history) {
+        if !is_violated(selected) && !may_be_concatenated(&timed.history) {
             self.not_checked.push(not_checked.to_owned());
             return Ok(());
         }
@@ -209,7 +210,7 @@ impl HistoryCheck<'_> {
         let anomaly = in_time_order.findings.iter().flat_map(|finding| &finding.anomalies).next();
         match (is_violated(selected), anomaly) {
             (true, None) => {
-                (*reading, *selected) = (sorted, in_time_order);
+                (*timed, *selected) = (sorted, in_time_order);
                 self.warn(TIMESTAMP_ORDER_WARNING.to_owned());
             }
             (false, Some(anomaly)) => self.gaps.push(Reason::AmbiguousOrder.because(format!(

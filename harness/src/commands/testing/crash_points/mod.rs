@@ -81,10 +81,10 @@ pub(crate) struct CrashPointsArguments {
     /// A script that fails unless $DATA has what the file $OUTPUT acknowledges
     #[arg(long, value_name = "SCRIPT", requires = "workload")]
     check: Option<String>,
-    /// Enumerate the operations during this command, such as a compaction
+    /// Crash at the file operations that occur during this command, such as a compaction
     #[arg(last = true)]
     command: Vec<String>,
-    /// Also crash while recovering from each required state; in live runs, only then
+    /// Also crash during the recovery from a crash. Live runs (see --live) then crash only during recovery
     #[arg(long, conflicts_with = "command")]
     recovery: bool,
     /// What goes wrong [default: the suite's, else power-loss]
@@ -96,22 +96,23 @@ pub(crate) struct CrashPointsArguments {
     /// Any sector of an append can be lost, even in a new block
     #[arg(long)]
     append_holes: bool,
-    /// Failures before the first acknowledgement leave the verdict valid
+    /// Accept failures after a crash that precedes the first acknowledged change
     #[arg(long)]
     accept_first_start_failures: bool,
-    /// Accept a check that does not notice lost acknowledged changes
+    /// Do not require the --check script to detect the loss of acknowledged changes
     #[arg(long)]
     consistency_only: bool,
     /// Skip the second recording, in which gdb takes call stacks for each failure
     #[arg(long)]
     no_call_stacks: bool,
-    /// Give each state a live run, also for a single server
+    /// Start and crash the server anew for each state (a live run), instead of recording it once
     #[arg(long)]
     live: bool,
     /// Largest size of the recorded file operations
     #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
     trace_limit: u64,
-    /// Points to check of each kind [default: 2 and a sample; in live runs 5; with a command 100]
+    /// Points to check in each group of similar crash points [default: 2, plus a sample of the rest; in live runs 5;
+    /// with a command 100]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     depth: Option<u64>,
     /// Length of a server's workload after the warm-up [default: the suite's `lasting`, else 2s]
