@@ -17,22 +17,23 @@ fault_options! {
     pub struct PortPartitionSpec {
         /// Source or destination port, TCP or UDP.
         port: NonZeroU16,
-        /// Topologies as for `partition`, except swizzle; one is chosen each time. If empty, `nodes` and
-        /// `at-once` select the nodes to isolate.
+        /// Ways to split the cluster: any shape of `partition` but `swizzle`. One is chosen each time. If empty,
+        /// the options `nodes` and `at-once` select the nodes to isolate.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         shapes: Vec<Shape>,
-        /// Groups to separate, instead of shapes.
+        /// Groups of nodes to separate, instead of shapes.
         #[serde(default, deserialize_with = "selector::lists", skip_serializing_if = "Vec::is_empty")]
         #[schemars(with = "Vec<Selectors>")]
         groups: Vec<Vec<String>>,
-        /// As for `partition`.
+        /// Which packets of the selected nodes are dropped: inbound, outbound or both (default).
         #[serde(default, skip_serializing_if = "Direction::is_both")]
         direction: Direction,
     }
-    selectors: groups
+    selectors: groups // Declares that this option may hold node selectors, such as `leader`.
 }
 
 impl PortPartitionSpec {
+    /// Returns the options that choose the links to block. Links to clients are never among them.
     fn selection(&self) -> LinkSelection<'_> {
         let Self { ref shapes, ref groups, direction, .. } = *self;
         LinkSelection { common: self.common(), shapes, groups, direction, clients: false }
@@ -47,7 +48,7 @@ pub struct PortPartitionAct {
     port: NonZeroU16,
 }
 
-impl_affected!(PortPartitionAct.links);
+impl_affected!(PortPartitionAct.links); // Declares that `links` names the affected nodes.
 
 /// The `port-partition` fault. As a `Fault` it plans acts, and as a `Nemesis` it injects and heals one of them.
 pub struct PortPartition(PortPartitionAct);
@@ -81,10 +82,12 @@ impl Fault for PortPartition {
         rng: &mut ChaCha8Rng,
     ) -> TimedActs<Self> {
         let links = spec.selection().draw(spec.shapes.choose(rng).copied(), cx, rng);
+        // The single act lasts for all of the time that the plan gives this injection (its *window*).
         vec![cx.for_whole_window(PortPartitionAct { links, port: spec.port })]
     }
 
     fn describe_options(spec: &PortPartitionSpec) -> OptionsInfo {
+        // Tells the planner whether `nodes: leader` isolates the leader alone, or may put other nodes on its side.
         OptionsInfo {
             leader_is_sole_target: !spec.selection().may_group_leader_with_others(),
             ..OptionsInfo::default()
@@ -109,10 +112,11 @@ impl Nemesis for PortPartition {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let PortPartitionAct { links, port } = &self.0;
         let dropped = cx.cluster.links().unblock_port(cx.fault, links)?;
-        record_dropped_packets(links, &DroppedPackets::new(), &dropped, cx.evidence); // Counted from zero.
+        let dropped_before = DroppedPackets::new(); // The port's counters began at zero.
+        record_dropped_packets(links, &dropped_before, &dropped, cx.evidence);
         if !cx.evidence.shows_effect() {
             let why = format!("the nodes sent each other nothing on port {port}");
-            cx.evidence.note(FaultWindow::REASON, why);
+            cx.evidence.note(FaultWindow::REASON, why); // Tells the user why the fault had no effect.
         }
         Ok(Healed::Over)
     }

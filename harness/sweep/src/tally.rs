@@ -13,9 +13,10 @@ use itertools::Itertools as _;
 use results::sweep::{self, Expected, PropertyVerdict, Samples};
 
 use super::grid::Cell;
-use super::theory;
+use super::theory; // Derives from a configuration what it should guarantee.
 
-/// These checkers test the run, not the database: did enough operations succeed, and did the faults take effect?
+/// These checkers test the run, not the database. `activity` checks that enough operations succeeded, and `evidence`
+/// that the faults took effect.
 const PRECONDITIONS: [&str; 2] = ["activity", PropertyVerdict::EVIDENCE];
 /// The checker that reports nodes that exited unexpectedly, which is a violation in every configuration.
 const CRASHES: &str = "crashes";
@@ -52,7 +53,7 @@ impl<'c> CellTally<'c> {
     }
 
     /// Returns the worst verdict of `checkers` on `keyspace` over all runs. `None` means all keyspaces. A run with the
-    /// verdict unknown is ignored, unless a bug in the server may have caused that verdict.
+    /// verdict unknown is ignored, unless one of the reasons for that (`Undecided`) may be a bug in the server.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
         let is_counted = |run: &&CellRun| {
             let mut reasons = run.checker_findings(keyspace, checkers).flat_map(|it| &it.undecided);
@@ -63,8 +64,8 @@ impl<'c> CellTally<'c> {
         Verdict::worst(counted.map(|run| run.verdict(keyspace, checkers)))
     }
 
-    /// Builds the report for `keyspace`. `samples` holds the latencies and outcomes of its operations. Links to runs
-    /// are relative to `output_dir`. *Requires* at least one run.
+    /// Builds this cell's entry in the report, for `keyspace`. `samples` holds the latencies and outcomes of its
+    /// operations. Links to runs are relative to `output_dir`. *Requires* at least one run.
     pub(super) fn summarize(
         &self,
         keyspace: &str,
@@ -85,8 +86,10 @@ impl<'c> CellTally<'c> {
         let mut properties =
             checkers.map(|checker| self.property(keyspace, checker, samples)).collect_vec();
         if samples.baseline_fails() {
-            mark_failing_baseline(&mut properties);
+            downgrade_to_unknown(&mut properties);
         }
+        // Three fields warn of distorted measurements: many operations were sent late (`fell_behind`), the machine was
+        // overloaded (`busy`), or operations were dropped because all clients awaited replies (`lacked_clients`).
         sweep::Cell {
             configuration: self.cell.configuration.clone(),
             fault: self.cell.fault.clone(),
@@ -141,7 +144,7 @@ impl<'c> CellTally<'c> {
 }
 
 /// For a cell whose operations fail even without a fault: downgrades valid properties to unknown, and adds the reason.
-fn mark_failing_baseline(properties: &mut Vec<PropertyVerdict>) {
+fn downgrade_to_unknown(properties: &mut Vec<PropertyVerdict>) {
     for property in &mut *properties {
         property.verdict = property.verdict.max(Verdict::Unknown);
     }

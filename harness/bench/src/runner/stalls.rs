@@ -28,7 +28,7 @@ pub(super) struct Stalls {
     start: Instant,
     /// The waiting operations of each stalled lane. Shed operations have the key `None`.
     backlogs: BTreeMap<Option<Lane>, Backlog>,
-    estimates: Estimates,
+    estimates: Estimates, // The histograms of all estimates so far.
     /// The estimates that [`Stalls::take_estimated`] has not returned yet, each with its operations' scheduled start.
     new_estimates: Vec<(Instant, Outcome)>,
 }
@@ -36,8 +36,9 @@ pub(super) struct Stalls {
 /// The unanswered operations of one lane. To bound memory, those that were due in the same period form one `Group`.
 #[derive(Default)]
 struct Backlog {
-    /// A period lasts 2^`shift` milliseconds. It is doubled whenever there are too many groups.
-    shift: u32,
+    /// A period lasts 2^`period_log2` milliseconds. It is doubled whenever there are too many groups.
+    period_log2: u32,
+    /// The key is the number of the period, and the histogram that will get the group's estimates.
     groups: BTreeMap<(u64, HistogramId), Group>,
 }
 
@@ -71,7 +72,7 @@ impl Stalls {
         let backlog = self.backlogs.entry(lane).or_default();
         backlog.merge(id, Group { scheduled_at: scheduled_at - self.start, count: 1 });
         while backlog.groups.len() > GROUPS_MAX {
-            backlog.shift += 1;
+            backlog.period_log2 += 1;
             for ((_, histogram), group) in std::mem::take(&mut backlog.groups) {
                 backlog.merge(histogram, group);
             }
@@ -82,8 +83,8 @@ impl Stalls {
     #[inline]
     pub(super) fn record_reply(&mut self, lane: Lane, now: Instant) {
         if !self.is_empty() {
-            self.estimate(Some(lane), now);
-            self.estimate(None, now);
+            self.end_stall(Some(lane), now);
+            self.end_stall(None, now);
         }
     }
 
@@ -95,13 +96,13 @@ impl Stalls {
     pub(super) fn finish(&mut self, now: Instant) -> Estimates {
         let resolved = self.estimates.count();
         while let Some((&lane, _)) = self.backlogs.first_key_value() {
-            self.estimate(lane, now);
+            self.end_stall(lane, now);
         }
         self.estimates.lower_bounds = self.estimates.count() - resolved;
         std::mem::take(&mut self.estimates)
     }
 
-    fn estimate(&mut self, lane: Option<Lane>, now: Instant) {
+    fn end_stall(&mut self, lane: Option<Lane>, now: Instant) {
         let Some(backlog) = self.backlogs.remove(&lane) else { return };
         for ((_, histogram), group) in backlog.groups {
             let due = self.start + group.scheduled_at;
@@ -110,7 +111,7 @@ impl Stalls {
         }
     }
 
-    /// Returns a request for record 0 whose reply would end a stall of `node`. It writes only if no reads are waiting.
+    /// Returns a request (for the first key) whose reply would end a stall of `node`. It writes only if no reads wait.
     fn probe_for(&self, node: usize) -> Option<Operation> {
         let is_stalled = |is_write| self.backlogs.contains_key(&Some(Lane { node, is_write }));
         if is_stalled(/* is_write */ false) || self.backlogs.contains_key(&None) {
@@ -123,7 +124,7 @@ impl Stalls {
 
 impl Backlog {
     fn merge(&mut self, histogram: HistogramId, added: Group) {
-        let period = (added.scheduled_at.as_millis() as u64) >> self.shift;
+        let period = (added.scheduled_at.as_millis() as u64) >> self.period_log2;
         let group = self.groups.entry((period, histogram)).or_insert(Group { count: 0, ..added });
         group.scheduled_at = group.scheduled_at.min(added.scheduled_at);
         group.count += added.count;

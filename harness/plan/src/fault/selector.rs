@@ -1,7 +1,7 @@
 //! Resolves node selectors, such as `n1`, `role:router` and `leader`, to node names. A *role* is a named node group.
 //!
-//! A *state selector* such as `leader` depends on the running cluster. The harness puts the nodes in a list, with the
-//! leader first, and each state selector picks positions in it: `leader` is the first node, `follower` the second.
+//! A *state selector* such as `leader` depends on the running cluster. It picks positions in a list of nodes that has
+//! the leader first ([`NodeBindings::ranked_nodes`]): `leader` is the first node, and `follower` the second.
 
 use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
@@ -106,7 +106,7 @@ pub struct NodeBindings {
     pub all_nodes: Vec<String>,
     /// The list from which state selectors pick. If any selector refers to the leader, the leader is first.
     pub ranked_nodes: Vec<String>,
-    /// How many nodes at the end of `ranked_nodes` belong to other shards. They have their own leader, so are not `followers`.
+    /// How many nodes at the end of `ranked_nodes` have another leader (in another shard), so are not `followers`.
     pub other_role_node_count: usize,
     /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
@@ -115,7 +115,7 @@ pub struct NodeBindings {
 }
 
 impl NodeBindings {
-    /// Returns bindings that assume that the first node leads. With `leader:ROLE`, `ranked_nodes` has only that role's nodes.
+    /// Returns bindings in which the first node leads. With `leader:ROLE`, `ranked_nodes` has only that role's nodes.
     pub fn new(all: Vec<String>, selectors: &[String], suite: &Suite) -> NodeBindings {
         // An unknown role is reported when its selector is resolved.
         let role = leader_role(selectors).and_then(|name| suite.nodes_of_role(name, &[]).ok());

@@ -18,8 +18,8 @@ use crate::targets::Capability;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Timeouts {
-    /// For each step of starting a node. Default: `20s`, but `2m` for an external target's first answer
-    /// and for creating a NATS stream or an S3 bucket.
+    /// For each step of starting a node. Default: `20s`, but `2m` for an external server to become
+    /// ready and for creating a NATS stream or an S3 bucket.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub startup: Option<Duration>,
@@ -32,17 +32,17 @@ pub struct Timeouts {
     #[schemars(with = "DurationText", extend("default" = "5s"))]
     pub command: Option<Duration>,
     /// For each connection and request of the harness itself. Default: the longest workload `timeout`,
-    /// and at least `1s`, but less for status checks.
+    /// and at least `1s`. Checks of a node's status have shorter defaults.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub connect: Option<Duration>,
     /// How long a node may leave the final reads unanswered. Default: the shorter of `15s` and
-    /// `quiesce`, but longer for slow clients.
+    /// `quiesce`, extended if the run's clients were slow.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub final_reads: Option<Duration>,
-    /// How much longer than `phases.warm-up` faults wait for acknowledged updates. Default: the longer
-    /// of `1m` and `startup`.
+    /// How long `phases.warm-up` may be extended, delaying the faults, until updates are acknowledged.
+    /// Default: the longer of `1m` and `startup`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub warm_up: Option<Duration>,

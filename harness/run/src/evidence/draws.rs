@@ -1,6 +1,7 @@
 //! The harness sometimes needs one operation of a given kind, such as a read that shows whether a node has recovered.
 //! This module draws from a workload's generator until that kind appears, and skips the other operations. A generator
 //! may wait for the outcome of each operation, so it is told that the skipped ones have failed.
+//! An operation whose effect is not known has the kind `Named`, with the name of its function (`Invocation::f`).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -39,17 +40,18 @@ impl OperationSampler {
         OperationSampler { workload, generator, workers, tried_keys: BTreeSet::new() }
     }
 
-    /// Draws until an operation of kind `last` appears, and returns all kinds seen.
-    pub(crate) fn sample_kinds_until(mut self, last: &OperationKind) -> BTreeSet<OperationKind> {
+    /// Draws until an operation of kind `stop_at` appears, and returns all kinds seen.
+    pub(crate) fn sample_kinds_until(mut self, stop_at: &OperationKind) -> BTreeSet<OperationKind> {
         let mut kinds = BTreeSet::new();
         self.find(|kind, _| {
             kinds.extend(kind.cloned());
-            kind == Some(last)
+            kind == Some(stop_at)
         });
         kinds
     }
 
-    /// Returns the next operation of the `wanted` kind. The caller must pass its result to [`Self::report_outcome`].
+    /// Returns the next operation of the `wanted` kind, or of a kind whose success proves as much (`can_substitute`).
+    /// The caller must pass its result to [`Self::report_outcome`].
     pub(crate) fn next_of_kind(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
         // A user-defined workload may refuse a second operation on a key, for example if keys are immutable. So prefer
@@ -66,7 +68,7 @@ impl OperationSampler {
         next
     }
 
-    /// Returns the next operation that either has the name in `function`, or is not a read.
+    /// Returns the next operation that either calls `function` (a `Named` kind), or is not a read.
     pub(crate) fn next_call_or_update(&mut self, function: &OperationKind) -> Option<Invocation> {
         self.find(|kind, next| is_call_of(next, function) || kind != Some(&OperationKind::Read))
     }

@@ -47,13 +47,14 @@ pub(crate) struct FaultScheduler {
     delayed: BTreeMap<u64, (PlannedFault, String)>,
     /// Healed faults, by number, whose nodes are not back yet or whose background work is still running.
     recovering: BTreeMap<u64, ActiveFault>,
-    restart_watch: RestartWatch,
+    restart_watch: RestartWatch, // Measures how long restarted nodes take to recover.
     /// A pending query that asks all nodes whether they have caught up. A paused node delays the answer.
     backlog_query: Option<JoinHandle<CatchUpBacklog>>,
-    /// The node that each fault aimed at "the leader" resolved to. Key: (index in the suite's `faults`, planned time).
+    /// For each fault that targets the leader, the node that was chosen. Key: (index in the suite's `faults`, time).
     resolved_leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
-    /// A fault may be copied for nodes that joined after planning. Maps its number to the copies, which end with it.
+    /// A fault may get extra acts at run time, for example for nodes that have joined. Each runs as a copy of the fault
+    /// with its own number. This maps the fault's number to those of its copies, which end with it.
     fault_copies: BTreeMap<u64, Vec<u64>>,
     /// How many faults were added during the run. It serves to give each of them an unused number.
     unplanned_fault_count: u64,
@@ -61,9 +62,10 @@ pub(crate) struct FaultScheduler {
     pub(crate) changed_groups: BTreeSet<String>,
     /// Whether a failover is in progress. No disk may be lost meanwhile, as it may hold a write's only copy.
     pub(crate) is_failing_over: bool,
-    /// A *scenario* is a script that starts other faults. Maps each such fault to the round and step that started it.
+    /// A *scenario* is a list of steps that start faults, and a *round* is one pass through it. For each such fault,
+    /// this holds what the scenario adds to its evidence, such as the round and step that started it.
     step_evidence: BTreeMap<u64, Note>,
-    pub(crate) crashed_nodes: BTreeSet<String>,
+    pub(crate) crashed_nodes: BTreeSet<String>, // The nodes that exited although no fault stopped them.
     /// The evidence of the faults that have ended without an effect, by number.
     ineffective_fault_evidence: BTreeMap<u64, Note>,
     /// The count of successful client operations at the last file corruption. It shows whether any succeeded since.

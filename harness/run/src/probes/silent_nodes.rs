@@ -1,5 +1,6 @@
 //! Sends *probes* (extra requests at the end of a run) to find *silent* nodes, which no longer reply. An error is a
-//! reply. A dropped connection counts as silence only if that is new for the node, which [`ResponseBaseline`] knows.
+//! reply. A dropped connection counts as silence only if the node is expected to answer, and that error was not usual
+//! earlier in the run. [`ResponseBaseline`] knows both from the history.
 
 use anyhow::Result;
 use checker::CorruptValues;
@@ -22,7 +23,7 @@ impl Prober<'_, '_> {
         is_probed_later: impl Fn(&Self, &str, ProbeRequest<'_>) -> bool,
     ) -> Result<()> {
         let members = self.supervisor.members();
-        // After an unplanned crash the run is invalid anyway, so waiting for silent nodes would only waste time.
+        // Skip a cluster of one node. Also skip a run with an unplanned crash, because it is invalid anyway.
         if members.len() == 1 || self.supervisor.scheduler.has_seen_crash() {
             return Ok(());
         }
@@ -31,8 +32,8 @@ impl Prober<'_, '_> {
         let baseline = ResponseBaseline::from_history(self.history, keyspace, self.timeout)
             .with_placement(&self.client_nodes);
         // One request of each kind is enough, so skip those for one specific function, such as `cas`.
-        let general = requests.iter().filter(|it| !matches!(it, ProbeRequest::Function(_)));
-        let requests = general.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
+        let whole_kinds = requests.iter().filter(|it| !matches!(it, ProbeRequest::Function(_)));
+        let requests = whole_kinds.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
             let kind_stats = self.stats.by_kind.get(request.kind());
             if kind_stats.is_some_and(|stats| stats.on_node(name).is_serving)
@@ -42,6 +43,7 @@ impl Prober<'_, '_> {
                 continue;
             }
             if let Some(silence) = self.await_answer(node, request, &baseline).await? {
+                // Silence makes the verdict Unknown. If the suite sets `must-recover`, it can make it Invalid.
                 let mut event = silence.to_event(self.run.plan.suite.must_recover);
                 self.run.recorder.record(&mut event)?;
                 self.silent_nodes.insert(name.clone());

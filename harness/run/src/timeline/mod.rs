@@ -2,7 +2,7 @@
 //! when each fault begins and ends. A step may have to wait, for example for an election. The timeline's clock then
 //! pauses, so that later steps keep their spacing. After the last step, the clients continue until the cluster has been
 //! available for `phases.recovery`.
-//! A *gap* is a recorded reason why the run proves less than intended. It usually makes the verdict Unknown.
+//! If the run proves less than intended, this module records why, as a *gap*. That usually makes the verdict Unknown.
 
 pub mod container_workloads;
 mod cpu_share;
@@ -43,26 +43,26 @@ use crate::timeline::warm_up::WarmUp;
 /// The poll interval when timing matters, such as while a fault waits for a certain number of operations.
 const FAST_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A longer pause of the timeline is announced in the progress output.
-const SILENT_DELAY_MAX: Duration = Duration::from_secs(1);
+const UNANNOUNCED_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// How many operations clients may add after the planned end. This bounds the history if they have no rate limit.
 const EXTRA_OPERATIONS_MAX: u64 = 200_000;
 
 struct TimelineRunner<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,
-    machine_load: &'a mut MachineLoad,
+    machine_load: &'a mut MachineLoad, // Tracks whether the machine was too busy to run the nodes.
     leader_changes: &'a mut LeaderChanges,
     clients_started_at: Instant,
-    paused_duration: Duration,
+    paused_duration: Duration, // How long the timeline's clock has been paused in total.
     last_poll: Option<Instant>,
-    success_count: u64,
+    success_count: u64, // The number of successful client operations seen so far.
     last_success_at: Instant,
     timeline: Timeline,
     workers: Workers,
     /// Tracks the requests that clients abandon on purpose, by disconnecting before the reply.
     abandonment: AbandonState,
     warm_up: WarmUp,
-    /// Delays the next fault until it is known whether the application recovered from the previous one.
+    /// Delays the next fault until it is known whether a tested client application recovered from the last one.
     recovery_gate: RecoveryGate,
     /// Periods without faults, which the user's test scripts can request.
     quiet_periods: QuietPeriods,
@@ -82,13 +82,14 @@ pub(crate) async fn run_timeline(
     run.availability.subscribe_to(recorder);
     let quiet_periods = QuietPeriods::listen(&clients.workloads)?;
     let abandonment = AbandonState::new(plan);
-    let mut client_slots = create_slots(plan, clients, &abandonment).await;
-    for slot in &mut client_slots {
+    let mut connections = create_slots(plan, clients, &abandonment).await;
+    for slot in &mut connections {
         slot.paused_nodes = Some(supervisor.scheduler.paused_clients());
     }
-    let delay_watch = supervisor.cluster.watch_delays(run.directory.path()).await?;
+    let machine_delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
     let (cpu_time_before, began) = (cpu_share::cpu_time(), recorder.clock().now());
     let start = Instant::now();
+    // In an *open loop*, operations become due on a schedule, whether or not earlier ones have completed.
     let open_loops = OpenLoopSchedules::new(plan, start, recorder.clock())?;
     let mut runner = TimelineRunner {
         run,
@@ -101,7 +102,7 @@ pub(crate) async fn run_timeline(
         success_count: 0,
         last_success_at: start,
         timeline: Timeline::from_plan(plan),
-        workers: Workers::start(plan, clients, recorder, client_slots, start, &open_loops),
+        workers: Workers::start(plan, clients, recorder, connections, start, &open_loops),
         abandonment,
         warm_up,
         recovery_gate,
@@ -116,7 +117,7 @@ pub(crate) async fn run_timeline(
         runner.supervisor.cluster.supervise_during(runner.workers.await_script()).await??;
     }
     runner.abandonment.record_gaps(plan, recorder)?;
-    runner.await_blocked_clients().await?;
+    runner.await_blocked_clients().await?; // Waits for clients whose replies a power loss dropped.
     let mut timer = RecoveryTimer::start(runner.supervisor);
     let has_recovered = runner.extend_recovery(&timer).await?;
     if has_recovered {
@@ -132,7 +133,7 @@ pub(crate) async fn run_timeline(
         timer.exclude_time(end);
     }
     open_loops.finish(plan, end).await.iter().try_for_each(|note| recorder.record_note(note))?;
-    machine_load.record(delay_watch.finish().await?, recorder)?;
+    machine_load.record(machine_delays.finish().await?, recorder)?;
     let is_available = has_recovered && plan.suite.expects_recovery();
     let recovery = if is_available { plan.suite.phases.recovery } else { Duration::ZERO };
     // Record a gap if too few operations succeeded. The machine may be to blame: it may have stalled, or other programs
@@ -275,7 +276,8 @@ impl<'r> TimelineRunner<'_, 'r> {
     async fn postpone_next_step(&mut self) -> Result<()> {
         let (due, earlier_delay, mut was_announced) = (Instant::now(), self.paused_duration, false);
         while let Some(awaited) = self.wait_reason(due.elapsed())? {
-            if due.elapsed() > SILENT_DELAY_MAX && !std::mem::replace(&mut was_announced, true) {
+            if due.elapsed() > UNANNOUNCED_PAUSE_MAX && !std::mem::replace(&mut was_announced, true)
+            {
                 self.run.progress.print_note(&format!("the faults wait for {awaited}"));
             }
             sleep(FAST_POLL_INTERVAL).await;

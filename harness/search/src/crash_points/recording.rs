@@ -1,5 +1,6 @@
 //! Records the file operations of a single server: its first start, the workload, two restarts and a clean shutdown.
 //! A *crash point* is a position in the recording, and a *crash state* is what a power loss there could leave on disk.
+//! `Server::session` holds the clients, and the history of their operations (`events`).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
@@ -38,8 +39,8 @@ impl Server {
             self.session.workloads.iter().any(|client| checks_durability(&*client.workload));
         let mut summary = Recorded {
             first: self.mounted_disk()?.current_crash_point()?,
-            can_crash_recovery: true,
-            is_repeatable: true,
+            can_crash_recovery: true, // The search may crash the server again while it recovers.
+            is_repeatable: true,      // A check can pass again on the files that it has left.
             checks_durability: detects_lost_updates,
             ..Recorded::default()
         };
@@ -68,15 +69,15 @@ impl Server {
         self.kill().await?;
         (summary.restart, self.events_before_crash) =
             (self.mounted_disk()?.current_crash_point()?, self.session.events.len());
-        summary.after_restart = self.verify(Steps::All).await?; // Restarts the server and checks its data.
+        summary.after_restart = self.verify(Steps::All).await?; // Starts, reads, writes, restarts, and reads again.
         // Copy the run's list of things that it did not check. A `Gap::Scope` does not change the verdict.
         let limits = self.session.events.iter().filter_map(Limits::from_event);
         summary.gaps.extend(limits.flat_map(|note| note.not_checked).map(Gap::Scope));
-        self.require_update(setup_events, &mut summary)?;
-        self.require_data_on_disk(&mut summary)?;
+        self.mark_unknown_if_no_update(setup_events, &mut summary)?;
+        self.check_data_location(&mut summary)?;
         self.session.disconnect();
         self.cluster.node(&self.session.node)?.terminate().await?;
-        summary.last = summary.finish(self.mounted_disk()?)?;
+        summary.last = summary.finish(self.mounted_disk()?)?; // Returns the recording's last crash point.
         write_events(&events_file, &self.session.events)?;
         Ok(summary)
     }
@@ -85,10 +86,11 @@ impl Server {
     /// had seen at a crash there. Returns the recorder of the client history.
     fn mount(&mut self, options: RecorderOptions) -> Result<Recorder> {
         let recorder = Recorder::create(&self.directory.history(), RunClock::start())?;
-        let (counter, added_events) = (recorder.clone(), Arc::clone(&self.session.added_events));
+        let (counter, session_event_count) =
+            (recorder.clone(), Arc::clone(&self.session.added_events));
         let position = move || {
             let EventCounts { invoked, ok, fail, info, .. } = counter.counts();
-            invoked + ok + fail + info + added_events.load(SeqCst)
+            invoked + ok + fail + info + session_event_count.load(SeqCst)
         };
         self.session.resume(&[]); // Starts from an empty history.
         let instance = self.cluster.local_instance(&self.session.node)?;
@@ -135,7 +137,7 @@ impl Server {
     }
 
     /// Makes the verdict unknown unless an update was acknowledged after the first `setup_events` events.
-    fn require_update(&self, setup_events: usize, summary: &mut Recorded) -> Result<()> {
+    fn mark_unknown_if_no_update(&self, setup_events: usize, summary: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
         let history = History::from_events(events.iter().cloned())?;
         let clients = self.session.workloads.iter();
@@ -153,7 +155,7 @@ impl Server {
     }
 
     /// Makes the verdict unknown if the server keeps data outside the recorded disk.
-    fn require_data_on_disk(&mut self, summary: &mut Recorded) -> Result<()> {
+    fn check_data_location(&mut self, summary: &mut Recorded) -> Result<()> {
         let location = self.cluster.disk(&self.session.node)?.locate_data()?;
         if let Some(file) = location.recovered_from.or(location.written_instead) {
             summary.unknown.get_or_insert(Reason::DataOutsideDisk.because(format!(

@@ -2,7 +2,7 @@
 //!
 //! There are three experiments: *freshness* (latency and stale reads without faults), *availability* under a fault, and
 //! *carts* (items lost from shopping carts under last-write-wins and under vector clocks). Each setting of R and W in
-//! each experiment gets a [`Keyspace`]. Where possible, all of them share a cluster, and so meet the same fault.
+//! each experiment gets its own keys, a [`Keyspace`]. If possible, these share a cluster, and so meet the same fault.
 
 mod cluster;
 mod subject;
@@ -59,10 +59,10 @@ pub struct DynamoTable {
     /// Quorum type of the bundled store: strict, sloppy [default: both, if there are more nodes than N]
     #[arg(long, value_delimiter = ',', value_parser = parse_variant::<Quorum>)]
     quorum: Vec<Quorum>,
-    /// Nodes under faults, an odd number [default: the suite's; 5 for the bundled store, or 7 for N=5; else N]
+    /// Cluster size in the experiments with faults, an odd number [default: the suite's; 5 for the bundled store, or 7 for N=5; else N]
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(3..=15))]
     nodes: Option<u8>,
-    /// Replicas in each data centre, such as 3,2; each gets a node
+    /// Replicas in each data centre, such as 3,2, with one node per replica
     #[arg(
         long,
         value_name = "COUNTS",
@@ -71,19 +71,19 @@ pub struct DynamoTable {
         value_parser = value_parser!(u8).range(1..=5)
     )]
     datacentres: Vec<u8>,
-    /// Further one-way delay between data centres [default: the suite's, else 30ms]
+    /// Extra one-way delay between data centres [default: the suite's, else 30ms]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     wan: Option<Duration>,
-    /// Least one-way delay between nodes [default: the suite's, else 5ms]
+    /// Minimum one-way delay between nodes [default: the suite's, else 5ms]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     delay: Option<Duration>,
-    /// Mean of a further, exponentially distributed delay [default: the suite's, else 5ms]
+    /// Mean of a random (exponential) delay that is added to --delay [default: the suite's, else 5ms]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     tail: Option<Duration>,
-    /// Make the tail heavy: Pareto-distributed with this shape, such as 1.5
+    /// Draw the --tail delay from a Pareto distribution with this shape, such as 1.5
     #[arg(long, value_name = "SHAPE")]
     tail_shape: Option<f64>,
-    /// Faults: partition, kill; carts get the first one. With data centres, they cut the link and kill each site
+    /// Faults: partition, kill. The shopping cart experiment uses only the first. With --datacentres, they hit whole data centres
     #[arg(
         long,
         value_name = "KIND",
@@ -93,10 +93,10 @@ pub struct DynamoTable {
         hide_possible_values = true
     )]
     fault: Vec<Fault>,
-    /// How long each fault lasts; freshness runs scale with it [default: 3.5s; for other targets, at least 15s beyond their failure detection]
+    /// How long each fault lasts; the runs without faults last a multiple of it [default: 3.5s; for other targets, at least 15s beyond their failure detection]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     lasting: Option<Duration>,
-    /// Operations per second of each configuration under faults; other rates scale with it [default: 100, for other targets 16; less above nine configurations]
+    /// Operations per second for each R/W setting under faults; the other experiments use proportional rates [default: 100, for other targets 16; lowered if there are many settings]
     #[arg(long, value_parser = value_parser!(u32).range(2..=1000))]
     rate: Option<u32>,
 }

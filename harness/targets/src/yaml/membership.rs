@@ -33,7 +33,7 @@ impl YamlTarget {
             return invalid("`min-members` must be at least 1");
         }
         let templates = self.templates(self.example_variables(node));
-        templates.render_command("membership", list)?;
+        templates.render_command("membership", list)?; // An error points at the YAML key `membership`.
         // Render the other commands with a made-up subject, to find errors in their templates before the run.
         let templates = with_subject(templates, "n2", /* number */ 2, [10, 0, 0, 2].into());
         templates.render_command("membership", &[&add[..], remove, leave].concat()).map(drop)
@@ -70,10 +70,12 @@ impl YamlTarget {
         let view = self.list_members(via).await?;
         let (command, subject) = match change {
             _ if change.has_begun_in(&view) => return Ok(Vec::new()),
+            // A node that replaces a lost member can be added only after that member has been removed.
             Change::Join { replaces: Some(lost), .. } if view.has_member(lost) => (remove, lost),
             Change::Join { node, .. } => (add, node),
-            Change::Leave { node } if !leave.is_empty() => (leave, node),
+            Change::Leave { node } if !leave.is_empty() => (leave, node), // Graceful, unlike `remove`.
             Change::Leave { node } | Change::Remove { node, .. } => (remove, node),
+            // Changing a node's share of the data needs keyspaces, which a target defined in YAML does not have.
             Change::Reweigh { .. } => unreachable!("`reweigh` requires keyspaces"),
         };
         let index = via.nodes.iter().position(|peer| peer.name == *subject);

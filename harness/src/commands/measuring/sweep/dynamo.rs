@@ -47,16 +47,16 @@ Exit codes: 0 the measurements are complete, 1 a property that theory guarantees
     arg.default_value("2").default_value_ifs(one_seed)
 }))]
 pub(super) struct DynamoArguments {
-    /// A ready-made target, or a suite that says how its R and W are set; either runs one seed by default [default: the bundled store]
+    /// The database to measure: a built-in target, or a suite in which R and W can be set. If given, --seeds defaults to 1 [default: the bundled store]
     #[arg(value_name = "TARGET|SUITE")]
     subject: Option<PathBuf>,
-    /// A ready-made target, even if a file has its name
+    /// A built-in target to measure, even if a file has the same name
     #[arg(long, conflicts_with = "subject")]
     target: Option<String>,
     #[command(flatten)]
     runner: RunnerOptions,
     #[command(flatten)]
-    table: DynamoTable,
+    table: DynamoTable, // The options that choose the experiments.
     #[command(flatten)]
     result: ResultOptions,
 }
@@ -75,7 +75,7 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     if sweep.runs == 0 {
         return final_exit_code(Verdict::Unknown, result);
     }
-    let verdict = add_cases(reporter, SUITE, &sweep, dir);
+    let verdict = add_cases(reporter, SUITE, &sweep, dir); // Reports each cell of the grid as a test case.
     let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, dir).map_err(Failure::harness)?;
     tradeoffs.write(&sweep, &samples, dir).map_err(Failure::harness)?;
     // Report a test case named `recommendations`. Its verdict is Unknown if a measurement that they need is missing.
@@ -83,7 +83,7 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let reasons = missing.iter().map(|it| checker::Reason::NotExercised.because(it)).collect_vec();
     let completeness = Verdict::of(/* is_violated */ false, &reasons);
     let case = reporter.new_case(SUITE, "recommendations", completeness);
-    reporter.add(Run { message: missing.join(" "), ..case });
+    reporter.add(Run { message: missing.join(" "), ..case }); // A `Run` is one test case of the report.
     let scope = deduplicate(runner.executor.scope());
     reporter.add_summary_case(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
     let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
@@ -92,10 +92,11 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
 }
 
 /// Resolves `TARGET|SUITE`. A file takes precedence over a target of the same name, but a directory does not.
+/// A name that is neither a file nor a target may be that of a suite that is embedded in the binary.
 fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     let file = arguments.subject.as_deref();
     let name = file.map(|path| path.display().to_string()).or(arguments.target.clone());
-    let name = name.unwrap_or_else(|| "schism".to_owned());
+    let name = name.unwrap_or_else(|| "schism".to_owned()); // The target name of the bundled store.
     let targets = registry::target_names();
     let is_target = targets.contains(&name);
     let is_user_suite = |file: &&Path| {
@@ -111,6 +112,7 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
 }
 
 /// A `Scope` lists the checked and unchecked properties once per keyspace. This keeps one entry for each property.
+/// An entry begins with the property's name, and its details follow in parentheses or after a colon.
 fn deduplicate(mut scope: Scope) -> Scope {
     let text_before =
         |separator: &str, text: &str| text.split(separator).next().unwrap_or(text).to_owned();
