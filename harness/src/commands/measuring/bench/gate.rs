@@ -45,7 +45,7 @@ pub(super) struct GateArguments {
     #[arg(long, value_name = "PATH")]
     baseline: Option<PathBuf>,
     /// How much worse a metric may be, such as p99=20%,throughput=5%. A percentage alone applies to p50 and p99, or to
-    /// throughput if no request rate is set (closed-loop) [default: 10%]
+    /// throughput with `--rates closed-loop`, where each reply triggers the next request [default: 10%]
     #[arg(long, value_delimiter = ',', requires = "baseline")]
     tolerance: Vec<Tolerance>,
     /// The build to measure, in place of the target's `program`
