@@ -45,7 +45,8 @@ impl Clock<'_> {
         self.request(ClockRequest::Patch)
     }
 
-    /// Returns how many clock calls got a skewed time. If they are not counted (`None`), use [`Clock::read`].
+    /// Returns how many of the server's clock calls the skew in `slot` has changed. Returns `None` if the server
+    /// applies skews itself, in which case [`Clock::read`] measures the effect.
     pub fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
         self.request(ClockRequest::SkewedReads(slot.0))
     }
@@ -73,15 +74,16 @@ impl Clock<'_> {
     }
 
     /// Subtracts the other skews from a reading, which leaves the offset that the skew in `slot` has caused.
-    pub fn isolate_skew(mut self, timed: &TimedReading, slot: SkewSlot) -> Result<Reading> {
+    pub fn isolate_skew(mut self, query: &TimedReading, slot: SkewSlot) -> Result<Reading> {
         let after: ClockState = self.request(ClockRequest::State)?;
-        let start = timed.before.true_micros;
-        let period = start..=start + timed.elapsed.as_micros() as u64 + 1;
-        let mut reading = timed.reading;
+        let start = query.before.true_micros;
+        let period = start..=start + query.elapsed.as_micros() as u64 + 1; // Rounded up.
+        let mut reading = query.reading;
         for other in (0..after.slots.len()).filter(|index| *index != slot.0) {
             // The other skew may have begun or ended during the query, so subtract the range that covers both states.
+            // `ahead_during` returns the range from the smallest to the largest offset of a skew during `period`.
             let [old, new] =
-                [&timed.before, &after].map(|state| state.slots[other].ahead_during(&period));
+                [&query.before, &after].map(|state| state.slots[other].ahead_during(&period));
             reading = reading.without(&(*old.start().min(new.start())..=*old.end().max(new.end())));
         }
         Ok(reading)

@@ -11,13 +11,14 @@ use run::nemesis::fault::measure_links;
 
 use super::prelude::*;
 
+// The macro adds the fields of all faults, such as `nodes`. `selectors: groups` says that `groups` names nodes too.
 fault_options! {
     /// Parameters of impaired links.
     pub struct ImpairSpec {
         /// Impairs the links that a partition of this shape would block; default: every link.
         #[serde(default = "every_link", skip_serializing_if = "is_every_link")]
         pub links: Vec<Shape>,
-        /// Impairs links between these groups.
+        /// Impairs links between these groups of nodes.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[serde(deserialize_with = "selector::lists")]
         #[schemars(with = "Vec<Selectors>")]
@@ -29,10 +30,10 @@ fault_options! {
         /// `rate` is in bits/s, `tail-shape` makes the tail Pareto-distributed, and the rest are fractions of packets.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub how: Option<Impairment>,
-        /// Impairs the links between the chosen nodes and their clients instead, by default those of all nodes. Needs network namespaces.
+        /// Impairs the links between `nodes` (default: all) and their clients instead. Needs network namespaces.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub clients: bool,
-        /// Only the packets that the chosen nodes, the first group or the smaller side receive or send; default: both.
+        /// Which packets to impair, as seen from `nodes`, the first group, or a shape's smaller side; default: both.
         #[serde(default, skip_serializing_if = "Direction::is_both")]
         pub direction: Direction,
     }

@@ -16,12 +16,12 @@ pub(crate) struct WaiveOption {
 impl WaiveOption {
     /// Formats the `--waive` flags, each with a leading space, for the command that reproduces a run.
     pub(crate) fn flags(&self) -> String {
-        let option = |Waiver { gap, nodes, reason, .. }: &Waiver| {
+        let format_flag = |Waiver { gap, nodes, reason, .. }: &Waiver| {
             let nodes =
                 if nodes.is_empty() { String::new() } else { format!("@{}", nodes.join(",")) };
             format!(" --waive {}", results::shell_word(format!("{gap}{nodes}={reason}")))
         };
-        self.waivers.iter().map(option).collect()
+        self.waivers.iter().map(format_flag).collect()
     }
 }
 
@@ -30,10 +30,12 @@ pub(crate) fn ensure_gaps_waived(
     gaps: impl IntoIterator<Item = Undecided>,
     waivers: &[Waiver],
 ) -> Result<(), Failure> {
-    let undecided = Ruling::of(false, gaps.into_iter().map(Gap::from), waivers).undecided;
+    let undecided =
+        Ruling::of(/* is_violated */ false, gaps.into_iter().map(Gap::from), waivers).undecided;
     if undecided.is_empty() {
         return Ok(());
     }
+    // The advice on how to close or waive each gap shows waivers as the option `--waive`, not as a suite key.
     let remedies = results::gaps::remedies(&undecided, WaiverSyntax::Option).join("\n");
     bail_usage!("this cannot pass: {}\n{remedies}", undecided.iter().join("; "))
 }

@@ -29,7 +29,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Returns some of the keys in the data directory of a stopped node.
 pub(crate) fn sample_keys(directory: &Path) -> Vec<String> {
     let mut keys = Vec::new();
-    // A node that was killed in its first start has no files to read, and so no keys.
+    // `salvage` scans the files. Its error is ignored: a node killed in its first start has no files, and so no keys.
     let _ = salvage(directory, &mut |found, _progress| {
         if let Salvaged::Entry(entry) = found {
             keys.push(String::from_utf8_lossy(&entry.key).into_owned());
@@ -41,9 +41,10 @@ pub(crate) fn sample_keys(directory: &Path) -> Vec<String> {
 }
 
 /// Fills the data directory of `config` by running a new single-node cluster that writes and deletes `keys`.
+/// This leaves tombstones, which would destroy data if the cluster under test accepted the directory.
 pub(crate) async fn populate_data_dir(config: Config, keys: &[String]) -> Result<()> {
     let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
-    let mut config = new_cluster(config);
+    let mut config = configure_as_new_cluster(config);
     config.members = vec![Member::new(&config.node, address, ANY_PORT)];
     for keyspace in config.keyspaces.values_mut().chain(&mut config.default) {
         *keyspace = store::Keyspace { n: 1, r: 1.into(), w: 1.into(), ..keyspace.clone() };
@@ -59,7 +60,7 @@ pub(crate) async fn populate_data_dir(config: Config, keys: &[String]) -> Result
 /// Starts the leftover cluster. `config` and `node_dir` belong to the node under test. A temporary node joins the
 /// cluster with the name and addresses of that node, and then stops. The cluster keeps dialling these addresses.
 pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<StopLeftover> {
-    let mut config = new_cluster(config);
+    let mut config = configure_as_new_cluster(config);
     let tested = config.members.iter().find(|member| member.node == config.node);
     let tested = tested.context("the node is not among its members")?.clone();
     // Connecting a UDP socket sends nothing, but selects the local IP address that has a route to the node under test.
@@ -67,12 +68,12 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
     route.connect(tested.peer)?;
     let mut port_holders = Vec::new(); // Kept open so that no port is chosen twice.
     for member in &mut config.members {
-        let peer = TcpListener::bind((route.local_addr()?.ip(), 0))?;
+        let peer_listener = TcpListener::bind((route.local_addr()?.ip(), 0))?;
         member.node = format!("{LEFTOVER_PREFIX}-{}", member.node);
-        member.peer = peer.local_addr()?;
-        let client = TcpListener::bind(ANY_PORT)?;
-        member.client = client.local_addr()?;
-        port_holders.extend([peer, client]);
+        member.peer = peer_listener.local_addr()?;
+        let client_listener = TcpListener::bind(ANY_PORT)?;
+        member.client = client_listener.local_addr()?;
+        port_holders.extend([peer_listener, client_listener]);
     }
     let joiner_address = TcpListener::bind(ANY_PORT)?.local_addr()?;
     drop(port_holders);
@@ -83,12 +84,12 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
         config.data = directory.path().join(node);
         config
     };
-    let (stop, is_stopped) = watch::channel(());
-    let mut running = Vec::new();
+    let (stop, stop_signal) = watch::channel(());
+    let mut node_tasks = Vec::new();
     for member in &config.members {
-        let mut is_stopped = is_stopped.clone();
+        let mut stop_signal = stop_signal.clone();
         let node = Node::start(config_of(&member.node)).await?;
-        running.push(spawn(node.run_until(async move { _ = is_stopped.changed().await })));
+        node_tasks.push(spawn(node.run_until(async move { _ = stop_signal.changed().await })));
     }
 
     let mut joiner = config_of(&tested.node);
@@ -112,7 +113,7 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
     let earlier_mentions = count_mentions()?;
     Ok(Box::pin(async move {
         drop(stop);
-        for node in running {
+        for node in node_tasks {
             node.await??;
         }
         drop(directory);
@@ -120,7 +121,7 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
     }))
 }
 
-fn new_cluster(mut config: Config) -> Config {
+fn configure_as_new_cluster(mut config: Config) -> Config {
     config.is_new_cluster = true;
     // Allow listening on the run's network without authentication, as the nodes under test do.
     config.insecure = true;

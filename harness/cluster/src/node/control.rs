@@ -26,7 +26,7 @@ impl Node {
         result.context("failed to reset connections; that needs Linux 5.6, and in a container the capability SYS_PTRACE")
     }
 
-    /// Drops a killed node's connections without sending FIN or RST. Returns the error text if its sockets remain open.
+    /// Drops a killed node's connections without sending FIN or RST. Returns `Some(reason)` if that fails.
     pub fn discard_connections(&mut self) -> Result<Option<String>> {
         self.runner.request(MachineRequest::DiscardConnections)
     }
@@ -34,14 +34,14 @@ impl Node {
     /// Lowers the node's file descriptor limit, so that it cannot open files or sockets. Returns `None` if it has
     /// exited or is still starting, because failing to start without descriptors would not be a bug.
     pub async fn exhaust_descriptors(&mut self) -> Result<Option<FilesEvidence>> {
-        // A silent node counts as still starting, unless an overlapping fault has already lowered its limit.
+        // A node that does not answer counts as still starting, unless its limit is already lowered (`LacksFiles`).
         if !self.is_started
             || (!self.runner.request::<bool>(MachineRequest::LacksFiles)?
                 && !self.answers_new_client().await)
         {
             return Ok(None);
         }
-        self.runner.request(MachineRequest::DenyFiles)
+        self.runner.request(MachineRequest::DenyFiles) // Lowers the limit until `AllowFiles`.
     }
 
     /// Restores the file descriptor limit. Returns false if the node has exited meanwhile.
@@ -83,7 +83,8 @@ impl Node {
         if !target.supports(Capability::Upgrade) {
             return Ok(());
         }
-        // An external server (`needs_sandbox`) reverts to its launch command. The bundled store reverts with `None`.
+        // Only external servers have `needs_sandbox`. Their original binary is the first word of the launch command.
+        // For the bundled store, `SetProgram(None)` selects this `schism` binary.
         let original = self.launch.command.first().filter(|_| target.info.needs_sandbox);
         self.runner.request(MachineRequest::SetProgram(program.or(original.cloned())))
     }

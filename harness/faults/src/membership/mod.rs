@@ -4,6 +4,7 @@
 //! carry out the change while other faults hit them. The harness follows it by *surveys*, in which it asks all members
 //! for their view of the membership. Surveys run in the background, so an unresponsive node delays no other fault.
 //!
+//! The stages of a change, with the kinds of change that take each path on the right:
 //! ```text
 //! Surveying ──► Changing ──► Over          join, reweigh
 //!     │               └──► AwaitingExit ──► Over   leave, remove: the member must exit
@@ -67,8 +68,8 @@ pub struct MembershipChange {
     /// Why the change is not complete yet. If it never completes, the run reports this text.
     wait_reason: watch::Sender<String>,
     started_at: Option<Instant>,
-    before: Option<MembershipViews>,
-    refusals: u64,
+    views_before: Option<MembershipViews>,
+    join_refusals: u64,
     /// The error with which the joining node exited when it was last refused.
     last_refusal: Option<String>,
 }
@@ -98,8 +99,8 @@ impl MembershipChange {
             has_begun: Arc::default(),
             wait_reason: watch::Sender::new(NO_REPLY_YET.to_owned()),
             started_at: None,
-            before: None,
-            refusals: 0,
+            views_before: None,
+            join_refusals: 0,
             last_refusal: None,
         }
     }
@@ -110,9 +111,9 @@ impl MembershipChange {
     }
 
     /// Whether the newest view in `survey` lists exactly the nodes that the harness itself counts as members.
-    fn lists_members(&self, survey: &MembershipViews, cx: &mut FaultContext<'_>) -> bool {
-        let peers = cx.cluster.members().peers_of(self.change.node());
-        peers.keys().filter(|peer| !cx.cluster.is_spare(peer)).eq(survey.latest.members.keys())
+    fn has_expected_members(&self, survey: &MembershipViews, cx: &mut FaultContext<'_>) -> bool {
+        let nodes = cx.cluster.members().peers_of(self.change.node());
+        nodes.keys().filter(|node| !cx.cluster.is_spare(node)).eq(survey.latest.members.keys())
     }
 
     /// Begins the change, once the first survey has recorded the membership before it.
@@ -188,9 +189,9 @@ impl MembershipChange {
     async fn retry_join(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         let Change::Join { node, .. } = &self.change else { return Ok(()) };
         if let MemberState::Joining(Some(refusal)) = cx.cluster.members().state(node)? {
-            self.refusals += 1;
+            self.join_refusals += 1;
             self.last_refusal = refusal.rsplit("error: ").next().map(str::to_owned);
-            cx.evidence.note("refusals", self.refusals);
+            cx.evidence.note("refusals", self.join_refusals);
             cx.evidence.note("last refusal", refusal);
             cx.cluster.members().join_again(node).await?;
         }
@@ -223,7 +224,7 @@ impl MembershipChange {
         }
         let elapsed = self.started_at.map_or_default(|started_at| started_at.elapsed());
         cx.evidence.note("ms until it was complete", millis(elapsed));
-        if let Some(before) = &self.before {
+        if let Some(before) = &self.views_before {
             record_difference(before, &after, cx.evidence);
         }
         cx.cluster.members().record_members(&after.latest)
@@ -243,7 +244,8 @@ impl Nemesis for MembershipChange {
             Stage::Surveying(task) if task.is_finished() => match task.await? {
                 // Without epochs, only the target's `list` command shows a change, so check that its output is right.
                 Ok(before)
-                    if before.latest.lacks_epoch && !self.lists_members(&before, &mut cx) =>
+                    if before.latest.lacks_epoch
+                        && !self.has_expected_members(&before, &mut cx) =>
                 {
                     let listed: Vec<_> = before.latest.members.keys().collect();
                     let why =
@@ -252,7 +254,7 @@ impl Nemesis for MembershipChange {
                     self.start_survey(&mut cx);
                 }
                 Ok(before) => {
-                    self.before = Some(before);
+                    self.views_before = Some(before);
                     self.begin(&mut cx).await?;
                 }
                 Err(why) => {

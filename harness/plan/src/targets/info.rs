@@ -27,7 +27,7 @@ pub struct TargetInfo {
     pub interactive_port: Option<u16>,
     /// The named groups of nodes (*roles*), in start order. If this is empty, all nodes form one unnamed group.
     pub groups: Vec<NodeGroup>,
-    /// The features that faults and workloads may require. By default, the only one is that every node serves reads.
+    /// The features that faults and workloads may require. The default is only `ReplicaReads`: every node serves reads.
     pub capabilities: Vec<Capability>,
     /// Admin commands by name, for the fault `command`. Each must be safe on any node at any time. Their
     /// words are templates, with variables such as `{{ip}}` and `{{port}}`.
@@ -39,7 +39,7 @@ pub struct TargetInfo {
     pub can_replace_program: bool,
     /// Whether an upgrade builds a new command line with `Target::launch`. If not, only the executable is replaced.
     pub relaunches_on_upgrade: bool,
-    /// Whether clock and disk faults must be injected from outside, as for any ordinary server. If false, the server
+    /// Whether clock and disk faults must be injected without the server's help, as is usual. If false, the server
     /// must accept `--clock` and `--disk-faults`, and reach its peers at [`Peer::link_address`](super::Peer).
     pub needs_sandbox: bool,
     /// Whether its nodes start and detect failures within a second, and need little CPU for an operation. Sweeps
@@ -61,7 +61,8 @@ pub struct TargetInfo {
     pub interfaces: Option<Vec<Interface>>,
     /// Limitations that every report on this target lists as "not checked".
     pub unchecked_limitations: Vec<String>,
-    /// If set, a run waits until a node reports that its setup is complete. The text tells users how to skip the wait.
+    /// If set, a run waits until a node sends the Antithesis SDK's event `setup_complete`. If none does, the error
+    /// includes this text, which tells users how to turn the wait off.
     pub await_setup_hint: Option<&'static str>,
     /// Advice for the error about a node that exits at start-up: how to declare it a *job*, which is meant to exit.
     pub job_hint: &'static str,
@@ -102,10 +103,10 @@ impl TargetInfo {
 /// What a target's clients need on the machine of the harness: packages, files and connection strings.
 pub trait ClientEnvironment: Send + Sync {
     /// Returns connection strings for the database's own client libraries, by environment variable. The commands of
-    /// `schism up` and `schism exec` get them. The known leaders come first in `node.nodes`.
+    /// `schism up` and `schism exec` get them. `node.nodes` lists the cluster's nodes, with known leaders first.
     fn connection_strings(&self, node: &NodeContext) -> Result<BTreeMap<String, String>>;
 
-    /// Returns a replacement for [`TargetInfo::driver`] if clients need a node's files. It gets the run's first node.
+    /// Returns a replacement for [`TargetInfo::driver`] if clients need a node's files. `_node` is the first node.
     fn driver(&self, _node: &NodeContext) -> Option<Arc<dyn Driver>> {
         None
     }

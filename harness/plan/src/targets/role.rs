@@ -22,7 +22,7 @@ use crate::schema::values::{DurationText, NodeName, TargetName};
 pub struct NodeRole {
     /// The name: letters, digits, `-` and `_`.
     pub name: String,
-    /// The nodes that have this role. Without faults, the default is one node with the name of the role.
+    /// The nodes that have this role. For a job or with `faults: false`, the default is one node named as the role.
     #[serde(default)]
     #[schemars(with = "Vec<NodeName>")]
     pub nodes: Vec<String>,
@@ -30,8 +30,8 @@ pub struct NodeRole {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "TargetName")]
     pub like: Option<String>,
-    /// Whether clients and final reads use these nodes. The default is true, but other rules apply if any
-    /// role has `like`.
+    /// Whether clients and final reads use these nodes. By default, they use the roles under test without `like`.
+    /// If none of those can serve clients, they use the first role under test with `like`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<bool>,
     /// Whether these nodes get faults, and count in `cluster.nodes`. The default is true, except for a job.
@@ -40,7 +40,7 @@ pub struct NodeRole {
     /// Whether this is a one-off job that must exit with code 0 before the test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     job: Option<bool>,
-    /// The roles or nodes that these nodes wait for. The default is that all earlier roles are ready.
+    /// The roles or nodes that these nodes wait for. By default, they wait until all earlier roles are ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub depends_on: Option<Dependencies>,
     /// When a node is started again after it has exited by itself. The default is never.
@@ -104,7 +104,7 @@ pub struct NodeRole {
 }
 
 impl NodeRole {
-    /// Converts a role from a Docker Compose file. A role that serves clients inherits some settings of `target`.
+    /// Converts a role from a Docker Compose file. If it serves clients, it inherits the keys below from `target`.
     pub fn from_compose(role: compose::Role, target: &Description) -> NodeRole {
         let compose::Role { name, nodes, image, port, serves_clients } = role;
         let (image, clients) = (Some(image), Some(serves_clients));

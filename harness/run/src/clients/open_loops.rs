@@ -27,24 +27,25 @@ impl OpenLoopSchedules {
         let mut group_sizes = BTreeMap::<_, u32>::new();
         // The clients of one schedule form a *group*. A plan with a script (timed operations) needs no schedules.
         for client in plan.clients.iter().filter(|_| plan.script.is_empty()) {
+            // `copies` is how many copies of each planned client run at the same time.
             *group_sizes.entry(schedule_key(client)).or_default() += plan.copies;
         }
         let mut schedules = BTreeMap::new();
         let group_count = group_sizes.len() as f64;
         for (index, ((workload, nodes), group_size)) in group_sizes.into_iter().enumerate() {
-            let spec = &plan.suite.workloads[workload];
-            let process = spec.arrival_process();
-            let rate = spec.rate.clone().filter(|_| process != ArrivalProcess::ClosedLoop);
+            let entry = &plan.suite.workloads[workload];
+            let arrival_kind = entry.arrival_process();
+            let rate = entry.rate.clone().filter(|_| arrival_kind != ArrivalProcess::ClosedLoop);
             let Some(rate) = rate else { continue };
-            let stream_name = format!("arrivals/{workload}/{}", nodes.join(","));
-            let rng =
-                (process == ArrivalProcess::Poisson).then(|| Seed(plan.seed).stream(&stream_name));
-            let rate_fraction = f64::from(group_size) / f64::from(spec.clients);
-            // Group i of n starts i/n of its interval late, so that groups with equal rates do not send together.
+            let random_stream_name = format!("arrivals/{workload}/{}", nodes.join(","));
+            let rng = (arrival_kind == ArrivalProcess::Poisson)
+                .then(|| Seed(plan.seed).stream(&random_stream_name));
+            let rate_fraction = f64::from(group_size) / f64::from(entry.clients);
+            // Group i of n starts late by i/n of the time between its operations, so that groups do not send together.
             let offset_in_operations = index as f64 / group_count / rate_fraction;
             let offset = rate.time_after_operations(Duration::ZERO, offset_in_operations);
             let times = ArrivalTimes { rate, rate_fraction, rng };
-            let result = Arrivals::new(times, offset, start, clock, spec.timeout);
+            let result = Arrivals::new(times, offset, start, clock, entry.timeout);
             let arrivals = result.context("create a timer for the clients")?;
             schedules.insert((workload, nodes), Arc::new(arrivals));
         }

@@ -1,9 +1,9 @@
 //! Keeps the clients running after the last fault until the cluster has been available for all of `phases.recovery`.
 //!
 //! The cluster is available once each workload has had a success since the last fault. If several nodes (*peers*)
-//! served side by side before the faults, each needs a success. Clients may seldom use a given operation kind, or a
-//! node with no dedicated client. We wait for a success there only while clients still send such requests. Otherwise,
-//! the harness tests it with requests of its own at the end of the run.
+//! served clients before the faults, each needs a success. Some kinds of operation are rare, and so are requests to a
+//! node with no client of its own. We wait for such a kind or node only while clients still try it. Otherwise, the
+//! harness tests it with requests of its own at the end of the run.
 
 use std::time::Duration;
 
@@ -73,13 +73,13 @@ impl TimelineRunner<'_, '_> {
         let suite = &self.run.plan.suite;
         let recovery_length = suite.phases.recovery;
         if self.run.plan.faults.is_empty()
-            || !self.run.plan.script.is_empty()
+            || !self.run.plan.script.is_empty() // A script is a fixed list of timed operations.
             || !suite.expects_recovery()
             || suite.workloads.is_empty()
         {
             return Ok(true);
         }
-        let may_extend = self.may_extend_run();
+        let may_extend = self.may_extend_run(); // Whether clients may run past the planned end, up to `operations_max`.
         let operations_max = self.run.recorder.counts().invoked + EXTRA_OPERATIONS_MAX;
         let mut retries = timer.retries(self.supervisor);
         while !self.supervisor.scheduler.has_seen_crash()
@@ -99,7 +99,7 @@ impl TimelineRunner<'_, '_> {
                     let may_wait =
                         may_extend && self.run.recorder.counts().invoked < operations_max;
                     if !(may_wait && retries.wait_to_retry(self.supervisor, &why).await?) {
-                        self.record_missing_traffic(&operation, may_wait)?;
+                        self.record_missing_traffic(&operation, /* has_timed_out */ may_wait)?;
                         return Ok(false);
                     }
                 }
@@ -114,7 +114,7 @@ impl TimelineRunner<'_, '_> {
     fn record_missing_traffic(&self, operation: &str, has_timed_out: bool) -> Result<()> {
         let suite = &self.run.plan.suite;
         let is_restricted = |workload| {
-            let (_, excluded_nodes) = self.supervisor.members_by_placement(workload);
+            let (_usable_nodes, excluded_nodes) = self.supervisor.members_by_placement(workload);
             !excluded_nodes.is_empty()
         };
         let may_miss_leader =

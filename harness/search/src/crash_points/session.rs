@@ -1,6 +1,6 @@
-//! Holds the history up to a simulated crash of one server, and the clients that continue it after the restart.
+//! Holds the history up to a simulated crash of one server (`node`), and the clients that continue it afterwards.
 //!
-//! Generators replay the history after the restart, so that their new updates do not repeat earlier values.
+//! After the restart, new operation generators are fed the history, so that their updates repeat no earlier value.
 //! A *note* is an observation that the harness adds to the history. *Final reads* read the data back for the checkers.
 
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use workloads::{
 
 /// Process IDs from this one on belong to operations that no generator made, such as setup and final reads.
 const FIRST_EXTRA_PROCESS: u32 = 1 << 30;
-/// The error text that makes checkers treat a completed operation as indeterminate. Generators still see its result.
+/// Marks a completed operation, as its error text, so that checkers get it as indeterminate. Generators see its result.
 const UNCHECKED_MARKER: &str =
     "not checked, because a restart may read what a kill has left unsynced";
 
@@ -35,9 +35,9 @@ pub(super) struct WorkloadClient {
 pub(super) struct ClientSession {
     pub(super) node: String,
     pub(super) workloads: Vec<WorkloadClient>,
-    pub(super) clients: Clients,
+    pub(super) clients: Clients, // Settings such as the server's address. The connections are in `workloads`.
     pub(super) events: Vec<Event>,
-    /// How many client events this session has added. Each recorded file operation stores the current count.
+    /// How many client events this session has added. File operations record it, to place a crash in the history.
     pub(super) added_events: Arc<AtomicU64>,
     /// The index in `events` at which the final reads begin. `None` outside that phase.
     final_reads_start: Option<usize>,
@@ -48,7 +48,7 @@ pub(super) struct ClientSession {
     /// The timeout of new connections and their operations.
     pub(super) timeout: Duration,
     plan: Arc<Plan>,
-    last_event: Instant,
+    last_event_at: Instant,
 }
 
 impl ClientSession {
@@ -70,7 +70,7 @@ impl ClientSession {
             timeout: clients.timeout,
             clients,
             plan,
-            last_event: Instant::now(),
+            last_event_at: Instant::now(),
         }
     }
 
@@ -84,11 +84,12 @@ impl ClientSession {
             in_flight.retain(|earlier| earlier.process != event.process);
             if event.kind == Kind::Invoke {
                 in_flight.push(event);
+                // Advance the generator of the *worker* (logical client) past this operation.
                 self.worker_of(event).and_then(|worker| self.generate(worker));
             }
-            self.observe(event);
+            self.inform_generator(event);
         }
-        (self.events, self.last_event) = (events.to_vec(), Instant::now());
+        (self.events, self.last_event_at) = (events.to_vec(), Instant::now());
         for event in in_flight {
             let error = Some("the node crashed".to_owned());
             self.add(Event { kind: Kind::Info, error, ..event.clone() });
@@ -116,7 +117,7 @@ impl ClientSession {
     /// Returns the current history time in nanoseconds: that of the last client event, plus the time elapsed since.
     pub(super) fn now(&self) -> u64 {
         self.events.last().map_or(0, |event| event.time)
-            + self.last_event.elapsed().as_nanos() as u64
+            + self.last_event_at.elapsed().as_nanos() as u64
     }
 
     pub(super) fn record_note(&mut self, note: &impl RunNote) {
@@ -143,15 +144,15 @@ impl ClientSession {
         self.workloads[self.plan.clients[worker].workload].generator.next(worker as u32)
     }
 
-    fn observe(&mut self, event: &Event) {
+    fn inform_generator(&mut self, event: &Event) {
         if let Some(worker) = self.worker_of(event) {
             self.workloads[self.plan.clients[worker].workload].generator.observe(event);
         }
     }
 
     fn add(&mut self, mut event: Event) {
-        (event.time, self.last_event) = (self.now(), Instant::now());
-        self.observe(&event);
+        (event.time, self.last_event_at) = (self.now(), Instant::now());
+        self.inform_generator(&event);
         self.events.push(event);
         self.added_events.fetch_add(1, SeqCst);
     }

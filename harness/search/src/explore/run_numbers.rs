@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The numbers of the runs that were started, finished or not.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RunNumbers {
-    /// All numbers up to and including this one are used.
+    /// The end of the *used prefix*: all numbers up to and including this one are used.
     drawn: u64,
     /// The used numbers above `drawn`, which follow a hole.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -25,11 +25,11 @@ impl RunNumbers {
     /// Marks the lowest unused number that belongs to `shard` as used, and returns it.
     pub(super) fn take_next(&mut self, shard: Shard) -> u64 {
         let mut number = self.drawn.wrapping_add(1);
-        // `has_run` tells whether an index, counted from 0, belongs to the shard. Run numbers count from 1.
+        // Shards are assigned runs by an index that counts from 0, but run numbers count from 1.
         while !shard.has_run(number.wrapping_sub(1)) || !self.ahead.insert(number) {
             number = number.wrapping_add(1);
         }
-        self.advance_drawn();
+        self.extend_used_prefix();
         number
     }
 
@@ -37,11 +37,11 @@ impl RunNumbers {
         self.drawn = self.drawn.max(other.drawn);
         self.ahead.extend(&other.ahead);
         self.ahead = self.ahead.split_off(&self.drawn.saturating_add(1));
-        self.advance_drawn();
+        self.extend_used_prefix();
     }
 
-    /// Moves numbers from `ahead` into `drawn` until it reaches a hole.
-    fn advance_drawn(&mut self) {
+    /// Moves numbers from `ahead` into the used prefix until it reaches a hole.
+    fn extend_used_prefix(&mut self) {
         while self.ahead.remove(&self.drawn.wrapping_add(1)) {
             self.drawn = self.drawn.wrapping_add(1);
         }

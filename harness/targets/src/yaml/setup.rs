@@ -1,9 +1,10 @@
 //! Initializes a started cluster: runs the target's `setup` command, creates what the client needs on the servers, and
 //! checks that they support compare-and-set if a workload uses it.
 //!
-//! Without a `ready` check, a node whose client is a subprocess counts as ready once its port is open. That may be long
-//! before it answers. So before `setup` we wait until `init`, the first request to that client, succeeds. `init` may
-//! itself need `setup`, so the wait is limited. It may also succeed without the server, so `setup` is retried.
+//! If a node has no `ready` check, and its client is an external program or absent, it counts as ready once its port is
+//! open. That may be long before it answers. So before `setup` we wait until the client accepts `init`, the message
+//! that tells it to connect. `init` may fail until `setup` has run, so we wait only half of the start-up timeout. A
+//! client may also accept `init` without contacting the server, so `setup` is retried.
 
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// only after that server has broadcast its status. A lost broadcast is repeated after 10 s (30 s in older releases).
 const PREPARE_TIMEOUT: Duration = Duration::from_mins(2);
 
-/// `setup` exports a variable by printing a line with this prefix, followed by `NAME=VALUE`.
+/// `setup` passes a variable to the harness by printing a line with this prefix, followed by `NAME=VALUE`.
 const EXPORT_PREFIX: &str = "schism-export ";
 
 async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration) -> Result<()> {
@@ -74,18 +75,18 @@ impl YamlTarget {
     ) -> Result<()> {
         let Some(node) = nodes.first().filter(|_| !setup.is_empty()) else { return Ok(()) };
         let command = self.templates(node.into()).render_command("setup", setup)?;
-        let may_not_be_ready = nodes.iter().any(|node| {
+        let lacks_ready_check = nodes.iter().any(|node| {
             self.description_of(&node.name).ready.is_none()
                 && (matches!(self.protocol_of(&node.name), Protocol::Command(_))
                     || !has_client(node))
         });
-        if may_not_be_ready {
+        if lacks_ready_check {
             let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;
         }
         let (limit, start) = (suite.timeouts.setup(), Instant::now());
         let run = || run_and_export(node, &command, limit);
         let first_result = run().await;
-        while first_result.is_err() && may_not_be_ready && start.elapsed() < limit {
+        while first_result.is_err() && lacks_ready_check && start.elapsed() < limit {
             sleep(RETRY_PAUSE).await;
             if run().await.is_ok() {
                 return Ok(());

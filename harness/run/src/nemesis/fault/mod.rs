@@ -1,7 +1,7 @@
 //! The interface between the scheduler and an active fault.
 //!
 //! Each *act* (planned injection of a fault) gets its own [`Nemesis`], which injects it, heals it and records
-//! *evidence*: measurements that show that it took effect. Only disk operations are counted inside the node.
+//! *evidence*: measurements that show that it took effect.
 
 mod evidence;
 mod links;
@@ -63,8 +63,8 @@ pub enum FaultProgress {
     Complete,
 }
 
-/// Returns the registry entry of the fault `F`. The registry's crate does not know the trait `Nemesis`.
-/// So the `Box<dyn Nemesis>` is wrapped in a `Box<dyn Any>`, which `nemesis_of` unwraps.
+/// Returns the registry entry of the fault `F`, with a function that creates its nemesis. The registry's crate does not
+/// know the trait `Nemesis`, so that function wraps it in a `Box<dyn Any>`, which `nemesis_of` unwraps.
 pub const fn kind<F: Fault<Nemesis: Nemesis>>() -> FaultKind {
     FaultKind::new::<F>(|act| {
         let data = act.data::<F>().expect("the act was looked up by its kind");
@@ -79,6 +79,7 @@ pub const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
     let kind = registry::find_fault(act.kind()).expect("every act is of a registered kind");
     let nemesis = *(kind.nemesis)(act).downcast().expect("the kind is from `kind`");
+    // These faults alter a node's file operations, or erase its data. Their *reserved* nodes are those they control.
     if act.has_tag(FaultTag::InterceptsDisk) || act.has_tag(FaultTag::LosesDisk) {
         return Box::new(DiskFaultVerifier { nemesis, nodes: act.reserved_nodes().to_vec() });
     }
@@ -87,7 +88,7 @@ pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
 
 /// The arguments of every call to a [`Nemesis`].
 pub struct FaultContext<'a> {
-    /// Number of the fault, by which the network distinguishes the partitions of different faults.
+    /// The ID of this injection, by which the network distinguishes the partitions of different faults.
     pub fault: u64,
     /// The cluster into which the fault is injected.
     pub cluster: &'a mut Cluster,

@@ -2,8 +2,8 @@
 //!
 //! The cluster's *journal* holds each node's last known role, and decides when the period starts. But it may be stale,
 //! so we also query the nodes. A *sighting* is a query that the whole majority answered, and that showed it unsettled.
-//! Only the time between sightings counts. Nodes answer at different times, so the journal may show one leader while
-//! two are being replaced by two others. So we end the period only if a further query confirms the single leader.
+//! Only the time between sightings counts against the deadline. If leaders A and B give way to C and D, the journal may
+//! briefly show only one, because nodes answer at different times. So a further query must confirm a single leader.
 
 use std::time::Duration;
 
@@ -28,22 +28,23 @@ pub(super) struct UnsettledPeriod {
     leaders: Option<Vec<String>>,
     /// The leaders at the last sighting that showed several.
     pub(super) concurrent_leaders: Vec<String>,
+    /// Whether any two sightings showed different leaders.
     pub(super) have_leaders_changed: bool,
     state: State,
     pub(super) first_seen_at: Instant,
     pub(super) last_seen_at: Instant,
-    /// The time that counts against the deadline: the intervals between sightings, minus stall time.
+    /// The time that counts against the deadline: the intervals between sightings, minus stalls (see `stall_timer`).
     counted_duration: Duration,
     /// The maximum of `counted_duration`, which restarts from zero if CPU starvation disturbs an election.
     pub(super) longest_duration: Duration,
     /// How long the nodes have been polled while unsettled, whether or not they answered.
     polling_duration: Duration,
-    polled_at: Instant,
+    last_polled_at: Instant,
     /// Measures *stall time*, in which nodes waited for a CPU or the harness did not run. `None` until the first poll.
     stall_timer: Option<StallTimer>,
     /// The total stall time at the last sighting. `None` if a node has failed to answer a query since.
     previous_stall_time: Option<Duration>,
-    query: JoinSet<ReportedRoles>,
+    role_query: JoinSet<ReportedRoles>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -72,10 +73,10 @@ impl UnsettledPeriod {
             counted_duration: Duration::ZERO,
             longest_duration: Duration::ZERO,
             polling_duration: Duration::ZERO,
-            polled_at: now,
+            last_polled_at: now,
             stall_timer: None,
             previous_stall_time: None,
-            query: JoinSet::default(),
+            role_query: JoinSet::default(),
         }
     }
 
@@ -92,20 +93,20 @@ impl UnsettledPeriod {
 
     /// Keeps querying the nodes for their roles, which also updates the journal. `leaders` come from the journal.
     pub(super) fn poll(&mut self, cluster: &Cluster, leaders: &[String]) {
-        self.advance_to(Instant::now());
+        self.add_polling_time(Instant::now());
         let stall_timer = self.stall_timer.get_or_insert_with(|| StallTimer::start(cluster));
-        if let Some(Ok(roles)) = self.query.try_join_next() {
+        if let Some(Ok(roles)) = self.role_query.try_join_next() {
             let stall_time = stall_timer.total(cluster);
             self.observe(&roles, Instant::now(), stall_time);
         } else {
             self.follow_journal(leaders);
         }
-        if self.query.is_empty() && matches!(self.state, State::Unsettled | State::Verifying) {
+        if self.role_query.is_empty() && matches!(self.state, State::Unsettled | State::Verifying) {
             let pause =
                 if self.state == State::Verifying { Duration::ZERO } else { PAUSE_BETWEEN_QUERIES };
             let mut probes = cluster.probes();
             probes.retain(|name, _| self.majority.contains(name));
-            self.query.spawn(async move {
+            self.role_query.spawn(async move {
                 sleep(pause).await;
                 query_roles_within(probes, NodeProbe::request_timeout).await
             });
@@ -132,11 +133,11 @@ impl UnsettledPeriod {
         leaders.len() == 1 || leaders.is_empty() && !self.needs_leader
     }
 
-    fn advance_to(&mut self, now: Instant) {
+    fn add_polling_time(&mut self, now: Instant) {
         if !self.seems_settled() {
-            self.polling_duration += (now - self.polled_at).min(INTERVAL_MAX);
+            self.polling_duration += (now - self.last_polled_at).min(INTERVAL_MAX);
         }
-        self.polled_at = now;
+        self.last_polled_at = now;
     }
 
     fn follow_journal(&mut self, leaders: &[String]) {
@@ -144,7 +145,7 @@ impl UnsettledPeriod {
             (State::Unsettled, true) => {
                 self.state = State::Verifying;
                 // Cancel the pending query, because its answers may be older than the journal's.
-                self.query = JoinSet::default();
+                self.role_query = JoinSet::default();
             }
             (State::Verifying | State::Verified, false) => self.state = State::Unsettled,
             _ => {}
@@ -283,7 +284,7 @@ mod tests {
         let mut period = UnsettledPeriod::new(nodes(), true);
         let start = period.first_seen_at;
         for (seconds, may_exceed) in [(60, false), (62, false), (64, false), (66, true)] {
-            period.advance_to(start + Duration::from_secs(seconds));
+            period.add_polling_time(start + Duration::from_secs(seconds));
             assert_eq!(period.may_exceed(Duration::from_secs(3)), may_exceed, "{seconds} s");
         }
     }

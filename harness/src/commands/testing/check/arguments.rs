@@ -25,10 +25,10 @@ use crate::output::{ResultOptions, SnapshotOptions};
 #[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
     /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; a run of schism, Jepsen or
-    /// etcd's robustness tests; a crash state; or a bundle
+    /// etcd's robustness tests; a crash state saved by `crash-points`; or a bundle (an archived run)
     #[arg(required = true, value_name = "FILE")]
     pub(super) histories: Vec<PathBuf>,
-    /// Properties to check; inferred if omitted. For a run, they must be in its plan
+    /// Properties to check; inferred if omitted. For a run directory, only those that the run checked
     #[arg(short = 'p', long = "property", value_name = "PROPERTY", value_delimiter = ',',
         value_parser = property_parser(), hide_possible_values = true)]
     pub(super) named_properties: Vec<NamedProperty>,
@@ -42,13 +42,13 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
-    /// Which earlier updates of a register an update must overwrite, for lost-writes and resurrection
+    /// When a later write of a register must win over an earlier one; used by lost-writes and resurrection
     #[arg(long, value_name = "RULE", conflicts_with = "verify", value_parser = conflicts_parser())]
     conflicts: Option<Conflicts>,
     /// Ignore the values that updates return; use only their success
     #[arg(long)]
     ignore_results: bool,
-    /// Execute the checker commands of a run directory that you trust
+    /// Execute the custom checker programs that a run's suite names; only for run directories that you trust
     #[arg(long, conflicts_with = "verify")]
     pub(super) run_checkers: bool,
     /// Sum of a bank's balances; if omitted, the total that most reads saw
@@ -60,13 +60,13 @@ pub(crate) struct CheckArguments {
     /// Quorums of the store, such as 3/1/2, to print the expected staleness beside the measured one
     #[arg(long, value_name = "N/R/W")]
     pub(super) quorum: Option<PartialQuorum>,
-    /// Format of the files: jsonl, edn, log or plume; if omitted, detected
+    /// Format of the files: jsonl, edn, log or plume (the text format of the checker Plume); if omitted, detected
     #[arg(long, value_enum, hide_possible_values = true)]
     pub(super) format: Option<FormatName>,
     /// Whether values are `[key value]` tuples, as written by jepsen.independent: yes, no or auto
     #[arg(long, value_enum, default_value_t = Tuples::Auto, hide_possible_values = true)]
     pub(super) tuples: Tuples,
-    /// Print only stable identifiers, as JSON for snapshot tests
+    /// Print only names and verdicts, as JSON for snapshot tests
     #[arg(long, conflicts_with_all = ["json", "output", "verify"])]
     pub(super) normalized: bool,
     /// Write a proof of the verdict on one property, for --verify (default:

@@ -36,13 +36,14 @@ pub(super) fn enumerate(
             break;
         }
     }
+    // After an error the verdict cannot be Valid. Verdicts are ordered Valid < Unknown < Invalid.
     let verdict =
         if result.is_ok() { totals.verdict() } else { totals.verdict().max(Verdict::Unknown) };
     if let Some(worst) = totals.worst() {
         let mut scope = enumeration.executor.scope(); // What was and was not checked.
         // The executor's list of skipped checks includes attempts that were retried. Use the trials' list instead.
         scope.not_checked = totals.not_checked().into_iter().cloned().collect();
-        let crash_options = suite.faults[0].options::<CrashPoint>();
+        let crash_options = suite.faults[0].options::<CrashPoint>(); // The first fault is the crash.
         if crash_options.and_then(|options| options.by) == Some(CrashKind::Kill) {
             let note = "missing fsyncs, because a kill loses no write; use --by power-loss";
             scope.not_checked.push(note.to_owned());
@@ -50,17 +51,18 @@ pub(super) fn enumerate(
         add_cases(&totals, &suite.suite, scope.clone(), reporter);
         print_text(format!("\n{}\n{}", totals.table(), scope.text(style())).trim_end())?;
         let known = totals.known();
-        let may_be_incomplete = verdict != Verdict::Valid;
+        let may_be_incomplete = verdict != Verdict::Valid; // `--snapshot` saves the findings of the worst trial.
         reporter.keep_for_snapshot(&worst.outcome.findings, known.as_ref(), may_be_incomplete);
         for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
             print_text(style().wrap("", &line).trim_end())?;
         }
+        // A known failure shows in the printed verdict, but does not change the exit code.
         let has_known_failure = known.is_some_and(|known| known.occurred().next().is_some());
-        let verdict = if has_known_failure { Verdict::Invalid } else { verdict };
-        let (tried, seen) = (totals.trials.len(), totals.operation_counts.values().sum::<u64>());
+        let shown_verdict = if has_known_failure { Verdict::Invalid } else { verdict };
+        let (tried, points) = (totals.trials.len(), totals.operation_counts.values().sum::<u64>());
         let states: usize = totals.trials.iter().map(|trial| trial.states_tried).sum();
         print_text(&format!(
-            "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
+            "Verdict {shown_verdict}; tried {tried} of {points} points with {states} states in {:.0?}",
             start.elapsed()
         ))?;
         if worst.outcome.verdict_ignoring_known() != Verdict::Valid {
@@ -87,8 +89,8 @@ fn add_cases(totals: &LiveCrashResults, suite: &str, mut scope: Scope, reporter:
             reporter.add(Run { directory, repeat: replay_command(outcome), ..case });
         }
     }
-    let (tried, seen) = (totals.trials.len(), totals.operation_counts.values().sum::<u64>());
-    scope.checked.push(format!("{tried} of {seen} crash points"));
+    let (tried, points) = (totals.trials.len(), totals.operation_counts.values().sum::<u64>());
+    scope.checked.push(format!("{tried} of {points} crash points"));
     let mut case = reporter.new_summary_case(suite, &totals.table(), scope);
     case.set_known(totals.known().as_ref());
     reporter.add(case);
@@ -114,6 +116,7 @@ fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Fai
     }
     for finding in outcome.findings.iter().filter(|finding| finding.verdict() == Verdict::Unknown) {
         print_text(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
+        // Advise how to get a verdict. Waivers are shown as keys of the suite file.
         print_text(remedies_text(&finding.undecided, WaiverSyntax::Key, style()).trim())?;
     }
     if let Some(known_failure_yaml) = results::known::suggest(&outcome.unexpected_findings()) {
