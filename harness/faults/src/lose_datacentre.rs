@@ -55,9 +55,9 @@ impl DatacentreSpec {
     /// Returns the data centres that can be lost, in ascending order.
     fn candidates(&self, suite: &Suite) -> Vec<String> {
         let all = suite.cluster.datacentres.keys();
-        let named =
+        let allowed =
             |name: &&String| self.datacentres.is_empty() || self.datacentres.contains(*name);
-        all.filter(named).filter(|name| why_not_losable(suite, name).is_none()).cloned().collect()
+        all.filter(allowed).filter(|name| why_not_losable(suite, name).is_none()).cloned().collect()
     }
 }
 
@@ -66,6 +66,7 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     if let Err(why) = require_majority_without(suite.member_names().iter(), nodes) {
         return Some(format!("without `{datacentre}`, {why}"));
     }
+    // A node group is a set of nodes with the same role. The *tested* groups are those that receive faults.
     let can_remove_all = |group: &NodeGroup| {
         group.has_membership_commands && nodes.iter().all(|node| group.contains(node))
     };
@@ -80,15 +81,17 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     ))
 }
 
-/// Whether all copies of an acknowledged write of `entry`, one of the suite's workloads, may be in `datacentre`. The
-/// write consistency level `w` says how many replicas a write waits for. It defaults to a majority.
-fn may_hold_all_copies(suite: &Suite, entry: &Load, datacentre: &str) -> bool {
-    let (centres, keyspace) = (&suite.cluster.datacentres, entry.workload.keyspace());
-    let (nodes, target) = (&centres[datacentre], suite.cluster.target());
-    let (w, may_hold_all) = if let Some(quorums) = suite.cluster.keyspaces.get(keyspace) {
-        (quorums.w, Configuration::initial(suite).may_hold_all_copies(keyspace, nodes))
+/// Whether all copies of an acknowledged write of `load` may be in `datacentre`. A `Load` is a workload with its
+/// clients, whose `placement` selects their nodes. The write consistency level `w` says how many replicas a write
+/// waits for. It defaults to a majority.
+fn may_hold_all_copies(suite: &Suite, load: &Load, datacentre: &str) -> bool {
+    let keyspace = load.workload.keyspace();
+    let (nodes, target) = (&suite.cluster.datacentres[datacentre], suite.cluster.target());
+    let (w, may_hold_all) = if let Some(declared) = suite.cluster.keyspaces.get(keyspace) {
+        // The suite declares this keyspace, so we know where its replicas are.
+        (declared.w, Configuration::initial(suite).may_hold_all_copies(keyspace, nodes))
     } else {
-        let w = entry.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
+        let w = load.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
         // The suite does not say where the replicas are, so assume that as many as possible are in this data centre.
         let replicas = target.info.declared_replicas.unwrap_or(usize::MAX).min(suite.cluster.nodes);
         let local_replicas = replicas.min(nodes.len());
@@ -97,12 +100,12 @@ fn may_hold_all_copies(suite: &Suite, entry: &Load, datacentre: &str) -> bool {
         (w, settings::may_hold_all_copies(w, &copies))
     };
     let has_local_clients =
-        suite.nodes_for_placement(&entry.placement).iter().any(|node| nodes.contains(node));
+        suite.nodes_for_placement(&load.placement).iter().any(|node| nodes.contains(node));
     // A `LOCAL_*` write waits for the data centre of its client, so it is at risk only if clients connect here.
     may_hold_all && (!w.is_local() || has_local_clients)
 }
 
-impl_affected!(LostDatacentre.nodes);
+impl_affected!(LostDatacentre.nodes); // Tells the planner which field names the affected nodes.
 
 /// The state of one active `lose-datacentre` fault.
 pub struct LoseDatacentre {

@@ -16,8 +16,8 @@ use super::prelude::*;
 fault_options! {
     /// Parameters of a rolling restart.
     pub struct RestartSpec {
-        /// Another release of the target's `program` or of `schism`, which these nodes run from then on; default:
-        /// the one that they started with.
+        /// The executable that the restarted nodes run: another release of the target's `program`, or of `schism`;
+        /// default: the one that they started with.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub program: Option<String>,
     }
@@ -47,8 +47,8 @@ pub struct RollingRestart {
     wait_reason: watch::Sender<String>, // What the next restart is waiting for, as text for the report.
     /// How each node's process exited. This map and the next two are the *evidence* that the fault took effect.
     exits: BTreeMap<String, String>,
-    recovery_ms: BTreeMap<String, Value>,
-    executables: BTreeMap<String, String>,
+    recovery_ms: BTreeMap<String, Value>, // For each node, how long it took until the cluster was healthy again.
+    executables: BTreeMap<String, String>, // For each node, the executables that it runs after its restart.
 }
 
 impl Fault for RollingRestart {
@@ -56,6 +56,7 @@ impl Fault for RollingRestart {
     type Act = RestartAct;
     type Nemesis = RollingRestart;
 
+    // The *hints* in this text are writes that a node keeps for a replica that was down.
     const INFO: FaultInfo = FaultInfo {
         name: "restart",
         about: "Nodes are shut down cleanly and restarted one after the other, as in an \
@@ -101,10 +102,12 @@ impl Fault for RollingRestart {
         if nodes.is_empty() {
             return Vec::new();
         }
+        // There is only one act, which lasts for all the time in which this fault may be active (its *window*).
         vec![cx.for_whole_window(RestartAct { nodes, program: spec.program.clone() })]
     }
 
     fn describe_options(_: &RestartSpec) -> OptionsInfo {
+        // With `nodes: leader`, this fault affects the leader and no other node.
         OptionsInfo { leader_is_sole_target: true, ..OptionsInfo::default() }
     }
 

@@ -38,7 +38,7 @@ struct MissingShards<'r, T> {
 }
 
 impl BatchRecord {
-    /// Combines the results of all invocations of `schism`, which the field `calls` lists.
+    /// Combines the results of all invocations of `schism`. A *call*, as in the field `calls`, is such an invocation.
     pub fn report(&self) -> Report {
         // A `Selection` holds the suites, seeds and shard of one invocation. Only a merged record must have all shards.
         let batches = self.calls.iter().filter_map(|call| call.selection.as_ref());
@@ -49,8 +49,8 @@ impl BatchRecord {
         let batch_runs =
             counted.iter().map(|(&((suite, _), _), &attempt)| (suite.to_owned(), attempt));
         let (mut suites, mut attempts) = (BTreeMap::<String, Totals>::new(), Vec::new());
-        for (subject, attempt) in batch_runs.chain(self.test_cases()) {
-            suites.entry(subject).or_default().add(attempt.status);
+        for (listed_name, attempt) in batch_runs.chain(self.test_cases()) {
+            suites.entry(listed_name).or_default().add(attempt.status);
             attempts.push(attempt);
         }
         let mut runs = attempts.iter().filter_map(|attempt| attempt.run).cloned().collect_vec();
@@ -63,6 +63,7 @@ impl BatchRecord {
             shard.filter(|&shard| !self.merged && shard != Shard::UNSHARDED).map(String::from);
         let mut notes = describe_early_ends(&counted);
         notes.extend(describe_retries(&self.calls));
+        // `explorations` holds the merged results of each exploration's shards. The last test case is a summary.
         for summary in self.explorations.iter().filter_map(|merged| merged.cases.last()) {
             notes.push(format!("Exploration of {}: {}", summary.suite, summary.message));
         }
@@ -76,6 +77,8 @@ impl BatchRecord {
     /// Returns the test cases of the commands other than batches, each with the name under which the report lists it.
     fn test_cases(&self) -> impl Iterator<Item = (String, Attempt<'_>)> {
         let of_invocations = self.calls.iter().flat_map(|invocation| {
+            // Interrupted test cases do not count if the same command was later run to completion. `unmerged_cases`
+            // leaves out the test cases that a merged exploration reports instead.
             let was_rerun = invocation.was_rerun_in(&self.calls);
             let is_counted = move |run: &&Run| !was_rerun || run.status != Status::CutShort;
             let cases = invocation.unmerged_cases(&self.explorations).filter(is_counted);
@@ -101,12 +104,12 @@ impl BatchRecord {
         let invocations = || self.calls.iter();
         if self.merged {
             let shards = invocations().filter_map(|call| call.exploration.as_ref());
-            for missing in
-                find_missing_shards(shards, |part| ((&part.name, &part.round), part.shard))
-            {
+            // Shards belong together if they have the same name and `round`, a hash of the exploration's inputs.
+            for missing in find_missing_shards(shards, |it| ((&it.name, &it.round), it.shard)) {
                 let name = &missing.present_shard.name;
                 problems.push(missing.describe(&format!("exploration of {name}")));
             }
+            // Each completed shard of an exploration must also have supplied its state, the file `explore.json`.
             problems.extend(
                 invocations().filter_map(|call| call.missing_state_error(&self.explorations)),
             );

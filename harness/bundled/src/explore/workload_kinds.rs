@@ -1,5 +1,6 @@
 //! Chooses the workloads of one run of `schism explore`, which tests random configurations of the bundled store.
-//! Each workload gets its own keyspace, with a *policy* that resolves conflicting writes, such as last-write-wins.
+//! Each workload gets its own keyspace, with a *policy* that resolves conflicting writes, such as last-write-wins
+//! (`lww`). `register` makes a key a linearizable register, and `siblings` keeps all concurrently written values.
 //! We check only what the quorums guarantee. Quorums *overlap* if every read quorum intersects every write quorum.
 
 use std::time::Duration;
@@ -14,7 +15,8 @@ use workloads::KeyProperty::{
 
 use super::Quorums;
 
-/// Labelled intervals for garbage-collecting tombstones. 10 ms races with writes. 100 ms is listed twice for weight.
+/// The intervals at which the store *reaps* (removes) the markers of deleted keys, each with a label for reports.
+/// At 10 ms, reaping races with writes. 100 ms is listed twice, so that it is chosen twice as often.
 const REAP_INTERVALS: [(&str, Option<Duration>); 4] = [
     ("10ms", Some(Duration::from_millis(10))),
     ("100ms", Some(Duration::from_millis(100))),
@@ -42,7 +44,8 @@ const REGISTER: WorkloadKind = WorkloadKind {
     overlap_properties: &[Linearizability, StaleReads, LostWrites],
 };
 
-/// All kinds of workloads, by the name of their keyspace.
+/// All kinds of workloads, by the name of their keyspace. `mv` means multi-value. `Resurrection` checks that deleted
+/// values do not return, and `FalseSiblings` that values are kept side by side only if their writes were concurrent.
 const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
     ("register", REGISTER),
     (
@@ -97,6 +100,7 @@ const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
 /// Adds one to three workloads, and perhaps one that needs atomic updates. `choices` makes each random decision and
 /// records it under a name. Its method `one_in(name, 2)` is true in one of two runs.
 pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
+    // Of a key's `n` replicas, reads wait for `r` and writes for `w`. In a *sloppy* quorum, other nodes may stand in.
     let Quorums { n, r, w, is_sloppy, overlap } = quorums;
     let quorum = if is_sloppy { "sloppy" } else { "strict" };
     let mut has_deletes = false;
@@ -106,7 +110,7 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
             (true, _) => true,
             // Without overlapping quorums, the first workload must still detect lost writes.
             (false, 0) => kind.properties.contains(&LostWrites),
-            (false, _) => kind.workload != "pipeline",
+            (false, _) => kind.workload != "pipeline", // Its checks are fixed, and assume overlapping quorums.
         };
         let candidates =
             WORKLOAD_KINDS.into_iter().filter(is_eligible).map(|entry @ (label, _)| (label, entry));

@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use crate::instance::{MachineRequest, NodeSetup, ProcessCommand};
 
-pub(super) const AGENT_READY_LINE: &str = "schism: ready";
+pub(super) const AGENT_READY_LINE: &str = "schism: ready"; // The harness waits for the agent to print this line.
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToAgent {
@@ -40,7 +40,7 @@ pub(super) enum AgentCall {
 }
 
 impl AgentCall {
-    /// Returns the call's own timeout, for calls that wait for a command or a server.
+    /// Returns how long the call may wait for a command or a server. It is zero for calls that wait for neither.
     pub(super) fn timeout(&self) -> Duration {
         match self {
             AgentCall::Node(
@@ -103,7 +103,7 @@ pub(crate) enum NodeCall {
     WatchDisk,
     /// Ends the measurement of `WatchDisk`. Returns the duration of the slowest fsync, or `None`.
     SlowestSync,
-    /// Measures the offset of the server's clock from the host's, without blocking other calls.
+    /// Measures how far the clock of the server at the address `client` is from the host's. It blocks no other calls.
     ReadClock { client: SocketAddr, timeout: Duration },
 }
 

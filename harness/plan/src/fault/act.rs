@@ -12,11 +12,12 @@ use super::{ActInfo, Affected, Fault, FaultInfo, FaultTag, MembershipSnapshot, k
 use crate::scenario::{Scenario, ScenarioAct};
 use crate::suite::{PathSegment, Suite, ValidationResult, require_known_nodes};
 
-/// One fault injection. It dereferences to [`ActInfo`], which has its nodes, links and *tags* (flags for its effects).
+/// One fault injection. It dereferences to [`ActInfo`], which has its `tags` (flags for its effects), its `subjects`
+/// (the nodes that it names), the network `links` that it affects, and its `nodes` (the subjects or the links' ends).
 #[derive(Clone)]
 pub struct Act {
     info: Arc<ActInfo>,
-    data: Arc<dyn ErasedAct>, // Specific to the kind of fault.
+    data: Arc<dyn ErasedAct>, // The `Fault::Act` of its kind of fault, behind a trait object that hides the type.
 }
 
 impl Act {
@@ -25,12 +26,12 @@ impl Act {
         let mut info = F::describe_act(&data);
         info.tags.extend(F::INFO.tags);
         if info.links.as_ref().is_some_and(links::includes_clients) {
-            info.tags.extend(FaultTag::CLIENT_LINK_TAGS);
+            info.tags.extend(FaultTag::CLIENT_LINK_TAGS); // It then blocks clients, and needs network namespaces.
         }
         if info.tags.contains(&FaultTag::ChangesMembers)
             && !info.tags.contains(&FaultTag::ReservesNodes)
         {
-            // This act only lists candidates for the change. Their order of preference stays in `info.subjects`.
+            // The nodes of this membership change are only candidates. `subjects` keeps their order of preference.
             info.nodes = info.nodes.into_iter().sorted().dedup().collect();
         }
         Act { info: Arc::new(info), data: Arc::new(TypedAct::<F>(data)) }
@@ -115,7 +116,7 @@ impl Act {
             || self.changes_members()
     }
 
-    /// Whether this act intercepts the file operations of its nodes.
+    /// Whether its nodes must run on a file layer that the harness controls, for example to simulate a power loss.
     pub fn intercepts_disk(&self) -> bool {
         self.has_tag(FaultTag::InterceptsDisk)
     }

@@ -9,9 +9,9 @@ use crate::nemesis::fault::Evidence;
 
 impl FaultScheduler {
     /// Restarts the nodes that exited on corrupted data, unless an active fault has reserved them for its own use.
-    /// Returns whether it restarted any.
-    /// A node normally gets an empty directory. The only node of a cluster gets a backup from before the corruption
-    /// instead. If a client operation has succeeded since then, the backup may be outdated, so the node stays down.
+    /// Returns whether it restarted any. A node normally gets an empty directory, and fetches its data from its peers.
+    /// The only node of a cluster gets a backup from before the corruption instead. If the count of successful client
+    /// operations (`counts().ok`) has grown since then, the backup may be outdated, so the node stays down.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
         let (reserved, mut any_restarted) = (self.reserved_nodes(), false);
         let nodes = cluster.nodes().iter();
@@ -27,10 +27,11 @@ impl FaultScheduler {
             {
                 (true, format!("{exit}; restarted with its intact files"))
             } else {
-                cluster.node(&node)?.runs_on_corrupt_data = false;
+                cluster.node(&node)?.runs_on_corrupt_data = false; // Later calls then skip this node.
                 (false, format!("{exit}; it has the only copy of its data, and stays down"))
             };
-            // `recovering` holds the ended faults whose effects are still being recorded. Ours may be among them.
+            // Add the outcome to the evidence of the fault that left the corrupted file (`KeepsCorruption`), if it is
+            // among the ended faults that are still `recovering`. Otherwise the report lists the exit as not checked.
             match self.recovering.values_mut().find(|fault| {
                 fault.planned.act.has_tag(FaultTag::KeepsCorruption)
                     && fault.restarted_nodes.contains(&node)

@@ -15,8 +15,8 @@ use super::{RecordedRun, RecordedRunKind};
 use crate::output::print_error;
 
 impl RecordedRun {
-    /// Some runs lack a history: crash tests of shell commands record none, and one with secrets may have been removed.
-    /// For such a run, returns the saved findings if they include a violation.
+    /// Returns the saved findings of a run without a history, if they include a violation. Crash tests of shell
+    /// commands record no history, and a history with secrets may be left out of a *bundle* (an archive of a run).
     pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|run| run.history().exists());
         let may_lack_history = matches!(self.kind, RecordedRunKind::CrashState(_))
@@ -35,10 +35,11 @@ impl RecordedRun {
         budget: &Budget,
     ) -> Result<Vec<Finding>, Failure> {
         let is_crash_state = matches!(self.kind, RecordedRunKind::CrashState(_));
+        // The histories of earlier releases do not mark the restart after the crash, which the checkers need.
         if is_crash_state && !crash_state::can_be_rechecked(history) {
             return Ok(self.reuse_saved_findings());
         }
-        let _dir_guard = self.enter_working_dir()?;
+        let _working_dir_guard = self.enter_working_dir()?;
         let saved = (!run_commands).then(|| self.command_findings(plan, history));
         let file = self.directory()?.history();
         let mut findings =
@@ -49,7 +50,7 @@ impl RecordedRun {
         Ok(findings)
     }
 
-    /// Returns the plan's first checker command for an ordinary run. The other kinds reuse the command's saved finding.
+    /// Returns the first checker command that a recheck has to execute. Only ordinary runs have to execute any.
     pub(crate) fn required_checker_command(&self, plan: &Plan) -> Option<CheckerCommand> {
         let needs_command = matches!(self.kind, RecordedRunKind::Plan);
         checking::checker_commands(plan).into_iter().next().filter(|_| needs_command)
@@ -57,7 +58,7 @@ impl RecordedRun {
 
     /// Adds the violations that the original check found and this one did not, for example because it had less time.
     pub(crate) fn merge_saved_violations(&self, findings: &mut Vec<Finding>) {
-        let is_invalid = findings.iter().any(is_violation);
+        let has_new_violation = findings.iter().any(is_violation);
         for saved in self.saved_findings().into_iter().filter(is_violation) {
             let is_same = |finding: &Finding| is_same_check(finding, &saved);
             if findings.iter().any(|finding| is_same(finding) && is_violation(finding)) {
@@ -66,10 +67,10 @@ impl RecordedRun {
             match findings.iter_mut().find(|finding| is_same(finding)) {
                 Some(finding) => finding.clone_from(&saved),
                 // The checker may have been renamed since, so one of the new violations may be this same one.
-                None if is_invalid => continue,
+                None if has_new_violation => continue,
                 None => findings.push(saved.clone()),
             }
-            let checker = results::printable::one_line(&saved.checker, 200);
+            let checker = results::printable::one_line(&saved.checker, /* chars_max */ 200);
             print_error(&format!(
                 "note: the saved violation of {checker} is kept, although this check did not find it"
             ));
@@ -97,12 +98,13 @@ impl RecordedRun {
     }
 
     pub(crate) fn saved_findings(&self) -> Vec<Finding> {
-        // `path` is a directory, or a plan file inside a run directory or an unpacked bundle (an archive of a run).
+        // `path` is a directory, or a plan file inside a run directory or an unpacked bundle.
         let dir = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
         let run = RunDirectory::open(Bundle::run_dir_in(dir).as_deref().unwrap_or(dir));
         let findings = run.ok().and_then(|run| results::load_findings(&run).ok());
         let findings = findings.unwrap_or_default();
         match self.kind {
+            // This restores the violation if an earlier release has overwritten it.
             RecordedRunKind::CrashState(_) => crash_state::findings(&self.path, findings),
             RecordedRunKind::Plan | RecordedRunKind::Recording => findings,
         }

@@ -2,9 +2,9 @@
 //! how long nodes may take to answer. Times are in nanoseconds, and instants count from the start of the run.
 //!
 //! Reads are repeated in *rounds*. A *stage* is all rounds of one workload and one kind of read. Deadlines count from
-//! `start`. A node that is still down then may hold data that the others lack, so they count from its first answer.
-//! *Stall time* is time in which an overloaded machine kept the nodes from running. It is added to each deadline, up to
-//! `EXTENSIONS_MAX` times the original wait.
+//! `Deadlines::start`. If a node is still down then, they count from its first answer instead, because it may hold data
+//! that the others lack. *Stall time* is time in which an overloaded machine kept the nodes from running. It is added
+//! to each deadline, up to `EXTENSION_FACTOR_MAX` times the original wait.
 
 use std::time::Duration;
 
@@ -14,21 +14,22 @@ use plan::Plan;
 
 use crate::supervisor::cpu_credit;
 
-const EXTENSIONS_MAX: u64 = cpu_credit::EXTENSION_FACTOR_MAX as u64;
+const EXTENSION_FACTOR_MAX: u64 = cpu_credit::EXTENSION_FACTOR_MAX as u64;
 const NANOS_PER_MS: u64 = 1_000_000;
 
 pub(super) struct Deadlines {
-    /// When the final reads began. It advances when the harness ends a repair, or reconnects nodes that it isolated.
+    /// When the final reads began. It moves to the end of a repair (an exchange of data between replicas) that the
+    /// harness requests, and to the end of an *isolation*, in which it cuts nodes off to read their own copies.
     pub(super) start: u64,
     stall_time: u64,
-    target_state: TargetState,
+    target_state: TargetState, // How far the servers had converged when the final reads began.
     /// How long an update may take to reach every replica.
     quiesce: u64,
     /// How long a queue may take to redeliver an unacknowledged message.
     redelivery: u64,
     /// How long nodes may take to become available again.
     recovery: u64,
-    /// How long a read may go unanswered, whatever the other deadlines are.
+    /// How long a read may go unanswered. This limit is independent of the deadlines for missing data.
     pub(super) silence_timeout: u64,
     /// When the suite's `background-work`, such as compaction, is over. A stage goes on until then, even if it passes.
     pub(super) background_end: u64,
@@ -46,27 +47,27 @@ impl Deadlines {
     pub(super) fn new(
         plan: &Plan,
         history: &History,
-        cluster_state: &FinalReadsBegin,
+        begin_entry: &FinalReadsBegin,
         start: u64,
-        stalled: Duration,
+        stall_time: Duration,
     ) -> Deadlines {
         let suite = &plan.suite;
         let background = nanos(suite.background_work.unwrap_or_default());
-        let recovery = cluster_state.recovery_ms.saturating_mul(NANOS_PER_MS);
+        let recovery = begin_entry.recovery_ms.saturating_mul(NANOS_PER_MS);
         let quiesce = nanos(suite.phases.quiesce);
         let base = Deadlines {
             start,
-            stall_time: nanos(stalled),
-            target_state: cluster_state.target,
+            stall_time: nanos(stall_time),
+            target_state: begin_entry.target,
             quiesce,
-            redelivery: quiesce + cluster_state.backoff_ms * NANOS_PER_MS,
+            redelivery: quiesce + begin_entry.backoff_ms * NANOS_PER_MS, // Adds TCP's retry delay.
             recovery: 0,
             silence_timeout: nanos(suite.final_reads_timeout()),
             background_end: start + background,
         };
         // After an unplanned crash the run is invalid anyway, so nodes get no time to recover.
         let may_recover = suite.expects_recovery() && !history.has_note::<Crash>();
-        match cluster_state.target {
+        match begin_entry.target {
             // One server started on the files of a simulated crash. It has no replicas to wait for, and many such
             // restarts may be checked, so the waits are short.
             TargetState::Restarted => Deadlines {
@@ -100,7 +101,7 @@ impl Deadlines {
     /// Returns until when nodes that were isolated at `began` may leave reads unanswered.
     pub(super) fn isolation_deadline(&self, began: u64) -> u64 {
         let limit = self.recovery.max(self.silence_timeout);
-        began + limit + self.stall_time.min(limit * EXTENSIONS_MAX)
+        began + limit + self.stall_time.min(limit * EXTENSION_FACTOR_MAX)
     }
 
     /// Returns a deadline so far after `time` that a round planned for `time` comes before it, even if it begins late.
@@ -133,13 +134,13 @@ impl Deadlines {
         };
         StageDeadlines {
             deadline: unextended + self.stall_time,
-            give_up_at: unextended + wait * EXTENSIONS_MAX,
+            give_up_at: unextended + wait * EXTENSION_FACTOR_MAX,
         }
     }
 
     /// Returns until when nodes that do not answer may still be recovering.
     pub(super) fn recovery_deadline(&self) -> u64 {
-        self.start + self.recovery + self.stall_time.min(self.recovery * EXTENSIONS_MAX)
+        self.start + self.recovery + self.stall_time.min(self.recovery * EXTENSION_FACTOR_MAX)
     }
 
     pub(super) fn starvation_note(&self, end: u64) -> StarvedDeadline {

@@ -34,9 +34,10 @@ pub(super) fn connection_info(session: &LiveSession, supervisor: &Supervisor<'_>
             nodes: suite.node_names().iter().map(|name| (name.clone(), addresses[name])).collect(),
             serving,
             connection: connection_strings(&supervisor.cluster)?,
-            exported: workloads::exported::environment(),
+            exported: workloads::exported::environment(), // Variables set by the target's `setup` commands.
             run_directory: std::path::absolute(supervisor.run.directory.path())?,
             network: if suite.cluster.hosts.is_empty() {
+                // `outer_pid` is our PID outside our PID namespace. Clients need it to enter the nodes' network.
                 NetworkAccess::of_this_run(session.outer_pid, hosts_file)?
             } else {
                 Some(NetworkAccess::of_hosts(hosts_file))
@@ -50,36 +51,36 @@ pub(super) fn connection_info(session: &LiveSession, supervisor: &Supervisor<'_>
 /// Returns connection strings for the current members. Leaders come first, because some strings hold only one address.
 fn connection_strings(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
     let suite = &cluster.plan.suite;
-    let mut cx = cluster.node_contexts(&suite.node_names()[..1]).remove(0);
-    for peer in &mut cx.nodes {
+    let mut node = cluster.node_contexts(&suite.node_names()[..1]).remove(0);
+    for peer in &mut node.nodes {
         peer.is_spare = cluster.is_spare(&peer.name);
     }
-    cx.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|leader| *leader == peer.name));
-    let environment = suite.cluster.target().info.client_environment.clone();
-    environment.map_or(Ok(BTreeMap::new()), |variables| variables.connection_strings(&cx))
+    node.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|leader| *leader == peer.name));
+    let client_environment = suite.cluster.target().info.client_environment.clone();
+    client_environment.map_or(Ok(BTreeMap::new()), |it| it.connection_strings(&node))
 }
 
 pub(super) fn status(
     supervisor: &mut Supervisor<'_>,
-    faults: ControlAnswer,
+    fault_list: ControlAnswer,
 ) -> impl Future<Output = ControlAnswer> + use<> {
     let names = supervisor.run.plan.suite.node_names();
     let name_width = names.iter().map(String::len).max().unwrap_or_default();
     let mut queries = Vec::new();
     for name in &names {
-        let stopped = why_not_running(supervisor, name);
-        let handle = supervisor.cluster.nodes()[name].probe.clone();
-        queries.push(node_status(handle, stopped, name_width));
+        let stop_reason = why_not_running(supervisor, name);
+        let probe = supervisor.cluster.nodes()[name].probe.clone();
+        queries.push(node_status(probe, stop_reason, name_width));
     }
     let queries = join_all(queries);
     async move {
         let rows = queries.await;
         let table = rows.iter().map(|node| node.text.trim_end()).join("\n");
-        let active = if faults.text.is_empty() { "no active faults" } else { &faults.text };
+        let active = if fault_list.text.is_empty() { "no active faults" } else { &fault_list.text };
         let nodes = rows.into_iter().map(|node| node.json).collect_vec();
         ControlAnswer {
             text: format!("{table}\n\n{active}"),
-            json: json!({ "nodes": nodes, "faults": faults.json["faults"] }),
+            json: json!({ "nodes": nodes, "faults": fault_list.json["faults"] }),
         }
     }
 }
@@ -94,30 +95,30 @@ fn why_not_running(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'stat
     } else if supervisor.scheduler.crashed_nodes.contains(node)
         && !supervisor.scheduler.reserved_nodes().contains(node)
     {
-        Some("crashed")
+        Some("crashed") // A *reserved* node is under the control of an active fault, so it counts as "down".
     } else {
         Some("down")
     }
 }
 
 async fn node_status(
-    handle: NodeProbe,
-    stopped: Option<&'static str>,
+    probe: NodeProbe,
+    stop_reason: Option<&'static str>,
     name_width: usize,
 ) -> ControlAnswer {
-    let is_up = stopped.is_none() && handle.check_ready(NODE_TIMEOUT).await.is_ok();
-    let state = stopped.unwrap_or(if is_up { "up" } else { "unavailable" });
+    let is_up = stop_reason.is_none() && probe.check_ready(NODE_TIMEOUT).await.is_ok();
+    let state = stop_reason.unwrap_or(if is_up { "up" } else { "unavailable" });
     let is_leader = is_up
-        && handle.target.supports(Capability::Leader)
-        && handle.role(NODE_TIMEOUT).await.is_ok_and(|role| role.leads);
-    let view = match handle.target.inspector().filter(|_| is_up) {
-        Some(inspector) => inspector.peer_view(&handle.node, NODE_TIMEOUT).await.ok(),
+        && probe.target.supports(Capability::Leader)
+        && probe.role(NODE_TIMEOUT).await.is_ok_and(|role| role.leads);
+    let peer_view = match probe.target.inspector().filter(|_| is_up) {
+        Some(inspector) => inspector.peer_view(&probe.node, NODE_TIMEOUT).await.ok(),
         None => None,
     };
-    let (name, address, group) = (&handle.node.name, handle.node.address, handle.node.group());
+    let (name, address, group) = (&probe.node.name, probe.node.address, probe.node.group());
     // A node group with `ready_made` set is a separate cluster, such as an etcd next to the database, and may have its
     // own leader. If there is such a group, show each node's group, to tell the leaders apart.
-    let groups = handle.node.groups.iter().filter(|it| it.receives_faults());
+    let groups = probe.node.groups.iter().filter(|it| it.receives_faults());
     let role = match groups.clone().map(|it| it.name.len()).max() {
         Some(width) if groups.clone().any(|it| it.ready_made.is_some()) => {
             format!("{:width$}  ", group.name)
@@ -125,11 +126,11 @@ async fn node_status(
         _ => String::new(),
     };
     let leader = if is_leader { "leader " } else { "" };
-    let peers = view.as_ref().map_or_default(ToString::to_string);
+    let peers = peer_view.as_ref().map_or_default(ToString::to_string);
     ControlAnswer {
         text: format!("{name:name_width$}  {role}{address:16}  {state:11}  {leader}{peers}"),
         json: json!({
-            "name": name, "address": address, "state": state, "leader": is_leader, "peers": view,
+            "name": name, "address": address, "state": state, "leader": is_leader, "peers": peer_view,
             "role": Some(&group.name).filter(|name| !name.is_empty()),
         }),
     }
