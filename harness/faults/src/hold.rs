@@ -82,9 +82,10 @@ impl Fault for Hold {
 
     fn validate_act(act: &HoldAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         require_distinct_nodes(suite, &[&act.peers, act.named_nodes()].concat(), path)
-            .map_err(|error| error.truncated_to(path))
+            .map_err(|error| error.truncated_to(path)) // Point at the whole act, not at an index of the joined list.
     }
 
+    /// Plans one act each for `at_once` random nodes. Each lasts the whole *window*, the time allotted to the fault.
     fn draw(spec: &HoldSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let nodes = shuffled(&candidates(spec, cx.suite), rng);
         let victim_count = spec.at_once.count_among(nodes.len());

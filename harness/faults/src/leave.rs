@@ -31,6 +31,7 @@ impl Fault for Leave {
         membership::validate_nodes(&spec.nodes, suite, path)
     }
 
+    /// Plans the injection. Its `Act` is simply the list of candidate nodes, in random order.
     fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         membership::draw_change(&spec.nodes, cx, rng, |candidates, _| candidates)
     }

@@ -28,6 +28,7 @@ impl Fault for Pause {
         ..FaultInfo::DEFAULT
     };
 
+    /// Plans one pause of all chosen nodes together. The option `at_once` says how many nodes are chosen.
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_group_act(cx, rng, |nodes| nodes)
     }
@@ -67,7 +68,7 @@ impl Nemesis for Pause {
             states.insert(node.clone(), thread_states(cx.cluster.resume(node).await?));
         }
         cx.evidence.note_each("threads when resumed", &states);
-        Ok(Healed::Over)
+        Ok(Healed::Over) // The fault has ended, and there is no recovery to wait for.
     }
 }
 

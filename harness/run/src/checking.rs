@@ -21,8 +21,10 @@ pub use crate::history::notes::read_history;
 /// Checks the history of a run or a crash state against its plan. `budget` limits a checker's search for each key.
 /// *Checker commands* (the user's own programs) are not run, as the plan may be untrusted. Their findings are Unknown.
 pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
+    // Faults may have reconfigured the cluster, so use the settings that it had at the end of the run.
     let mut suite = configuration::at_end(plan, history).applied_to(&plan.suite);
     if history.has_note::<CrashState>() {
+        // The one restarted server must serve requests again. No time limit for elections applies to it.
         suite.must_recover = true;
         suite.must_elect_within = None;
         // Without final reads, the workloads' checkers would report all data as lost, so skip them.
@@ -37,7 +39,7 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
     // A violation becomes Unknown if the data may still have been in transit, or if the harness's disk was full.
     downgrade_unconfirmed_losses(history, &checkers, &mut findings);
     downgrade_full_disk_failures(history, &mut findings);
-    // Servers may report assertions through the Antithesis SDK. Keep that checker's finding only if any did.
+    // Servers may report assertions through the Antithesis SDK. Include the finding on them only if some server did.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
     findings.extend(history.has_note::<Assertions>().then_some(assertions));
@@ -46,7 +48,7 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
     // An expected violation (`known-failures`) can mask a new one, so look for those too.
     find_hidden_anomalies(&plan.suite.known_failures, &checkers, history, budget, &mut findings);
     if history.has_note::<CrashState>() {
-        // Another checker reports an exit as a failed recovery. Drop the pass "no node exited", which contradicts it.
+        // Another checker reports an exit as a failed recovery. A passing "no node exited" would contradict it.
         findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
     }
     if plan.suite.workloads.is_empty() {
@@ -66,7 +68,7 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
     findings
 }
 
-/// Returns an unknown finding if the final reads of a run were cut short.
+/// Returns an unknown finding, under the checker name `activity`, if the final reads of a run were cut short.
 fn check_final_reads_finished(history: &History) -> Option<Finding> {
     let names = [FinalReadsBegin::NAME, FinalReadsEnd::NAME];
     let last = history.nemesis().iter().map(|it| it.f.name()).rfind(|name| names.contains(name))?;
@@ -96,7 +98,7 @@ pub fn check_with_commands(
 ) -> Vec<Finding> {
     let mut findings = derive_findings(plan, history, budget);
     for (index, command) in checker_commands(plan).iter().enumerate() {
-        let mut placeholder = command.check(history);
+        let mut placeholder = command.check(history); // The Unknown finding that `derive_findings` gave it.
         placeholder.waive(&plan.suite.waive);
         if let Some(finding) = findings.iter_mut().find(|finding| **finding == placeholder) {
             *finding = match saved {

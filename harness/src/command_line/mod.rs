@@ -54,13 +54,13 @@ enum Command {
     Explore(explore::ExploreArguments),
     /// Check the states that a crash can leave on a disk
     CrashPoints(crash_points::CrashPointsArguments),
-    /// Count coverage marks and list those never reached
+    /// Show which marked code paths were reached, and how often
     Marks(marks::MarksArguments),
     /// Replay the plan of an earlier run, once or many times
     Replay(replay::ReplayArguments),
     /// Minimize the operations and faults of a failing run
     Shrink(shrink::ShrinkArguments),
-    /// Print a run's logs, faults and leaders on one clock
+    /// Print a run's logs, faults and leaders in one timeline
     Logs(logs::LogsArguments),
     /// Pack a run into a bug report that others can replay
     Bundle(bundle::BundleArguments),
@@ -68,7 +68,7 @@ enum Command {
     Bisect(bisect::BisectArguments),
     /// Measure latency and throughput, up to saturation
     Bench(bench::BenchArguments),
-    /// Compare N/R/W configurations under faults
+    /// Compare replica counts and quorum sizes under faults
     Sweep(sweep::SweepArguments),
     /// Compare two runs, suites, builds, benchmarks or sweeps
     Compare(compare::CompareArguments),
@@ -78,7 +78,7 @@ enum Command {
     Report(report::ReportArguments),
     /// Browse, filter and compare runs in a web browser
     Serve(serve::ServeArguments),
-    /// List the embedded suites, or print one as a template
+    /// List the built-in suites, or print one as a template
     Suites(suites::SuitesArguments),
     /// Print the JSON schema of suites, for editors
     #[command(after_help = schema::EXAMPLE)]
@@ -93,9 +93,9 @@ enum Command {
     Faults(faults::FaultsArguments),
     /// List the bugs that can be planted in the bundled store
     Bugs(bugs::BugsArguments),
-    /// Verify that planted bugs are found and control runs pass
+    /// Verify that runs fail with planted bugs and pass without
     Selftest(selftest::SelftestArguments),
-    /// Test configurations under faults against predictions
+    /// Test that configurations are as consistent as predicted
     Matrix(matrix::MatrixArguments),
     /// Check this machine's capabilities and suggest fixes
     Doctor,

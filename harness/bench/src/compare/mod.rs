@@ -91,8 +91,9 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Compares the runs, benchmarks or sweeps in two directories. Alternating runs are compared in pairs.
+    /// Compares the runs, benchmarks or sweeps in two directories. If the sides took turns, compares runs in pairs.
     pub fn from_directories(before: &Path, after: &Path) -> Result<Comparison> {
+        // `latest` links to a directory's newest result. If that is a sweep, the user named a directory of sweeps.
         for latest in [before, after].map(|side| side.join("latest")) {
             ensure!(!sweeps::is_sweep(&latest), "name one sweep, such as {}", latest.display());
         }

@@ -1,5 +1,6 @@
 //! The client of the `pipeline` workload on the bundled store. An operation's value is a list of commands, which are
 //! sent together without waiting for replies. Its result is the replies up to the first error, as text.
+//! An `Answer` is a pair of that result and a version, which only a read of one replica has.
 
 use checker::{Function, Pipelines, Value};
 use itertools::Itertools as _;
@@ -43,15 +44,15 @@ impl RespMapping for PipelineMapping {
                 }
                 let replies = connection.pipeline(&requests).await?;
                 if let Some(Reply::Error(error)) = replies.first() {
-                    // Later commands may have taken effect. The prefix keeps the error from counting as a definite
-                    // failure.
+                    // An error's first word, such as `ERR`, can mean that the operation had no effect. But the later
+                    // commands may have taken effect, so we put other words first.
                     return Err(RequestError::Refused(format!("first command: {error}")).into());
                 }
                 let successful =
                     replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
                 Ok((Value::Text(successful.map(reply_text).join(Pipelines::SEPARATOR)), None))
             }
-            Invocation { f, .. } => Err(unsupported(f)),
+            Invocation { f: function, .. } => Err(unsupported(function)),
         }
     }
 }

@@ -81,7 +81,7 @@ fn validate_node(
     let config_error =
         |message: String| ValidationError::at(yaml_path!["target", "files", CONFIG_FILE], message);
     let ip = client_address.ip();
-    // The templates need a cluster to join, so invent one with a single member. Its ports are arbitrary.
+    // The templates need a cluster to join, so invent one. Its ports, `number` and `directory` are arbitrary.
     let address = |port| SocketAddr::new(ip, port).to_string();
     let addresses = Some(Addresses { client: address(1), peer: address(2) });
     let member = TemplateNode { node: "member".to_owned(), ip, addresses };

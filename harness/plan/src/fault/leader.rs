@@ -27,7 +27,7 @@ pub struct ResolvedSpec {
 }
 
 impl ResolvedSpec {
-    /// Resolves the selectors of `entry`, at the YAML `path`. The placeholder is random with `rng`, or else the first.
+    /// Resolves the selectors of `entry`, at the YAML `path`. Without `rng`, the first candidate is the placeholder.
     pub fn new(
         entry: &FaultSpec,
         suite: &Suite,
@@ -35,8 +35,8 @@ impl ResolvedSpec {
         path: &[PathSegment],
     ) -> ValidationResult<ResolvedSpec> {
         let selectors = entry.all_selectors();
-        // `bindings.bind` replaces selectors with names. `bindings.order` lists the leader candidates; its first one
-        // leads.
+        // `bindings.bind` replaces selectors with node names. `bindings.ranked_nodes` lists the nodes that could lead,
+        // and `bind` treats the first of them as the leader.
         let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
         if select_fixed_nodes(&selectors) {
             let spec = bindings.bind(entry, suite, path)?;
@@ -52,7 +52,7 @@ impl ResolvedSpec {
         }
         if entry.targets_leader_and_others() {
             // Plan the fault as if any candidate could be hit. The node that it affects most will be the placeholder.
-            let (_, nodes) = spec.selectors_mut().swap_remove(0);
+            let (_, nodes) = spec.selectors_mut().swap_remove(0); // The first list is the key `nodes`.
             *nodes = bindings.ranked_nodes;
             return Ok(ResolvedSpec { spec, follows_leader: true, leader_placeholder: None, role });
         }
@@ -83,6 +83,7 @@ fn validate_selector(
             format!("is ambiguous, because each role has its own leader; write `{selector}:ROLE`")
         }
         Selector::State(..) => return require_leader(suite, path),
+        // `all` means the same after the swap, except as one side of a partition, which the key `groups` lists.
         Selector::All if key != "groups" => return Ok(()),
         Selector::All | Selector::Node(_) | Selector::Role(_) => {
             let nodes = bindings.select(std::slice::from_ref(selector), suite, path)?;

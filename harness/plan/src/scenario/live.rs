@@ -44,8 +44,9 @@ impl LiveRecording {
     }
 }
 
-/// Checks the rules that span several steps, such as that only a minority of nodes is ever corrupted. `bindings` says
-/// which nodes a selector such as `leader` stands for.
+/// Checks the rules that span several steps, such as that only a minority of nodes is ever corrupted. They concern
+/// faults with lasting effects: those that leave a file corrupted, or change which nodes hold which keys. `bindings`
+/// says which nodes a selector such as `leader` stands for.
 pub fn validate_across_steps(
     steps: &[ScenarioStep],
     bindings: &NodeBindings,
@@ -70,8 +71,9 @@ fn with_scenario(suite: &Suite, steps: &[ScenarioStep], lasting: Duration) -> Su
 }
 
 impl Plan {
-    /// Returns the plan of an interactive session. Its cluster supports faults with these `tags`. Its only fault is an
-    /// empty scenario, which will receive the steps. That scenario has the same seed as in [`LiveRecording::to_suite`].
+    /// Returns the plan of an interactive session. `tags` are the kinds of faults that its cluster will support, and
+    /// are stored in `live_tags`. The only fault is an empty scenario, which will receive the steps. That scenario has
+    /// the same seed as in [`LiveRecording::to_suite`], so a saved session repeats its random choices.
     pub fn live(suite: &Suite, seed: u64, tags: Vec<FaultTag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
         plan.faults[0].act.edit::<Scenario>(|act| act.live_tags = Some(tags));

@@ -13,7 +13,7 @@ impl ClusterSpec {
         self.try_target().expect("a valid suite has a valid target")
     }
 
-    /// Returns the target even if the suite is invalid. A bad node count is clamped here, and reported by validation.
+    /// Returns the cached target, even for an invalid suite. A bad node count is clamped here; validation reports it.
     pub fn try_target(&self) -> ValidationResult<Arc<ResolvedTarget>> {
         self.resolved.resolve(self.target.as_ref(), self.node_names(self.nodes.clamp(1, NODES_MAX)))
     }
@@ -41,7 +41,7 @@ impl ClusterSpec {
         Some(description.compose.as_ref()?.project())
     }
 
-    /// Returns the admin commands of the target and of the suite.
+    /// Returns the *actions* of the target and of the suite: named admin commands that the fault `command` can run.
     pub fn actions(&self) -> BTreeMap<String, Vec<String>> {
         let mut actions = self.target().info.actions.clone();
         actions.extend(self.target_overrides().actions);
@@ -99,7 +99,7 @@ impl Suite {
 }
 
 impl Plan {
-    /// Returns the settings that a report's header shows.
+    /// Returns the settings that a report's header shows. A target with keyspaces shows their replication settings.
     pub fn settings(&self) -> BTreeMap<String, String> {
         /// A target's name defaults to the first word of its command. These names are too generic to show.
         const LAUNCHERS: [&str; 9] =

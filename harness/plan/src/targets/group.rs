@@ -21,7 +21,7 @@ pub struct NodeGroup {
     pub min_members: usize,
     /// The container image in which they run: a `docker save` archive, an OCI directory or a local Docker image.
     pub image: Option<String>,
-    /// Where the node's data directory is mounted in the container. If `None`, it is used for the image's `VOLUME`s.
+    /// The data directory's mount point in the container. If `None`, that directory holds the image's `VOLUME`s.
     pub volume: Option<String>,
     /// Whether the suite's key `program`, or an upgrade, can replace the executable that these nodes run.
     pub can_replace_program: bool,

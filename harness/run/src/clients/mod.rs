@@ -37,7 +37,7 @@ pub struct Clients {
     pub workloads: Vec<Arc<dyn Workload>>,
     /// Creates the connectors for the database under test.
     pub(crate) driver: Arc<dyn Driver>,
-    /// Whether the clients are schism's own. Others might ignore their timeout, so `BoundedConnector` enforces it.
+    /// Whether the clients are schism's own. A user's client may ignore its timeout, so the harness enforces it.
     pub(crate) are_built_in: bool,
     /// The timeout of the connections that the harness opens for its own availability tests and reads.
     pub timeout: Duration,
@@ -59,6 +59,7 @@ impl Clients {
             nodes,
             workloads: plan.suite.workloads.iter().map(|config| config.workload.build()).collect(),
             driver,
+            // A target names its wire protocol only if it uses one of schism's clients.
             are_built_in: plan.suite.cluster.target().info.protocol.is_some(),
             timeout: plan.suite.connect_timeout(),
             connect_time: OnceLock::new(),
@@ -76,9 +77,9 @@ impl Clients {
         self.with_hard_timeout(workloads::connector(workload, &*self.driver, &self.addresses()))
     }
 
-    /// The clients of some external adapters share one process, which stays alive while the caller holds the result. We
-    /// do this only if all workloads are registers or sets, and otherwise return `None`. Other clients may hold locks
-    /// or messages, so their process must be able to end.
+    /// Returns a connector that keeps the process of an *adapter* (a user's client program) alive while it is held,
+    /// if the adapter's clients share one process. Returns `None` unless all workloads are registers or sets. The
+    /// clients of other workloads may hold locks or messages, so their process must be able to end.
     pub(crate) fn keep_process_alive(&self) -> Option<Arc<dyn Connector>> {
         let mut datatypes = self.workloads.iter().map(|workload| workload.describe().datatype);
         let is_stateless = datatypes.all(|it| matches!(it, Datatype::Register | Datatype::Set));

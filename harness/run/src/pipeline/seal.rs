@@ -12,12 +12,14 @@ pub struct MaskSecretsOnDrop<'a>(pub &'a Path, pub &'a dyn RunObserver);
 
 impl Drop for MaskSecretsOnDrop<'_> {
     fn drop(&mut self) {
-        // No later process knows the secrets that `setup` commands exported, so the nodes' data is searched now too.
+        let Self(directory, observer) = *self;
+        // A cluster's `setup` commands can export variables, such as tokens. Only this process knows these secrets, so
+        // it must search the nodes' data files for them too.
         let has_exported_secrets = !workloads::exported::environment().is_empty();
         let seal = if has_exported_secrets { artifact::seal_with_data } else { artifact::seal };
-        if let Err(error) = seal(self.0) {
-            let path = self.0.display();
-            self.1.message(&format!("warning: failed to mask secrets in {path}: {error}"));
+        if let Err(error) = seal(directory) {
+            let path = directory.display();
+            observer.message(&format!("warning: failed to mask secrets in {path}: {error}"));
         }
     }
 }

@@ -1,8 +1,9 @@
 //! Finds and awaits workloads that run inside the target's containers, in the style of the Antithesis test platform.
 //!
 //! A *test template* is a directory of programs, the *test commands*. *Drivers* generate load, `anytime_` commands
-//! check invariants during faults, and *final checks* run afterwards. A *self-driven* container needs none of them: its
-//! own command is the test. A *gap* is a check that could not be made, which makes the verdict Unknown.
+//! check invariants during faults, and *final checks* run afterwards. A *workload container* is a client that tests
+//! the others. It is *self-driven* if its own command is the test. The *manifest* lists the chosen test commands and
+//! their containers. A *gap* is a check that could not be made, which makes the verdict Unknown.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -34,7 +35,7 @@ pub struct ContainerWorkloads {
     /// A copy of the plan that points to the containers' test commands, if the suite named no `directory` for them.
     pub(crate) plan: Option<Plan>,
     pub(crate) not_checked: Vec<String>, // Omissions for the report. Unlike gaps, they leave the verdict alone.
-    self_driven: Vec<String>,
+    self_driven: Vec<String>,            // The names of the self-driven containers.
     /// Whether any test command runs during the faults: a driver or an `anytime_` command.
     has_commands_under_faults: bool,
     has_final_checks: bool,
@@ -51,26 +52,26 @@ impl ContainerWorkloads {
         cluster: &mut Cluster,
     ) -> Result<ContainerWorkloads> {
         let mut found =
-            ContainerWorkloads { gaps: lost_assertions(cluster), ..ContainerWorkloads::default() };
+            ContainerWorkloads { gaps: assertion_gaps(cluster), ..ContainerWorkloads::default() };
         let runs_locally = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
         if plan.suite.workloads.iter().any(|it| runs_locally(it.workload.without_command())) {
-            let loss = library::find_loss_on_machine();
-            found.gaps.extend(loss.map(|reason| lost_assertions_gap("test commands", &reason)));
+            let why_lost = library::find_loss_on_machine();
+            found.gaps.extend(why_lost.map(|reason| lost_assertions_gap("test commands", &reason)));
         }
-        let (candidates, mut manifest) = inspect_containers(cluster)?;
+        let (containers, mut manifest) = inspect_containers(cluster)?;
         let mut plan = plan.clone();
         for entry in &mut plan.suite.workloads {
             if let WorkloadSpec::TestTemplate(options) = &mut entry.workload
                 && options.is_in_containers()
             {
-                found.choose_commands(&candidates, plan.seed, &mut manifest)?;
+                found.choose_commands(&containers, plan.seed, &mut manifest)?;
                 found.timeout = Duration::from_secs(options.seconds);
                 options.directory = std::path::absolute(directory.path())?.join("commands");
                 manifest.save(&options.directory)?;
                 return Ok(ContainerWorkloads { plan: Some(plan), ..found });
             }
         }
-        let with_commands = candidates.iter().filter(|it| it.commands().next().is_some());
+        let with_commands = containers.iter().filter(|it| it.commands().next().is_some());
         for ContainerPrograms { name, .. } in with_commands {
             // A node that only takes its binary from an image has no container for commands, so that is no gap.
             if cluster.node(name)?.launch.container.is_none() {
@@ -86,12 +87,12 @@ impl ContainerWorkloads {
 
     fn choose_commands(
         &mut self,
-        candidates: &[ContainerPrograms],
+        containers: &[ContainerPrograms],
         seed: u64,
         manifest: &mut Manifest,
     ) -> Result<()> {
         let TemplateChoice { mut commands, other_templates: alternatives, skipped } =
-            TemplateChoice::new(candidates, seed)?;
+            TemplateChoice::new(containers, seed)?;
         if !alternatives.is_empty() {
             let names = alternatives.join(", ");
             self.not_checked.push(format!("test templates that other seeds choose: {names}"));
@@ -104,9 +105,9 @@ impl ContainerWorkloads {
         self.has_final_checks = commands.keys().any(|name| is_final_check(name));
         // `anytime_` commands generate no load, so without a driver the workload containers must drive themselves.
         let has_load = commands.keys().any(|name| is_driver(name));
-        for workload in candidates.iter().filter(|candidate| candidate.is_workload) {
+        for workload in containers.iter().filter(|container| container.is_workload) {
             if !self.has_commands_under_faults {
-                // Add a placeholder driver. It runs no program, and waits until the container gets a reply.
+                // Add a placeholder driver. It only waits until the container's own command gets a network reply.
                 let command = Command { container: workload.name.clone(), program: None };
                 commands
                     .insert(format!("parallel_driver_await_reply_to_{}", workload.name), command);
@@ -125,7 +126,7 @@ impl ContainerWorkloads {
 
     /// Records skipped commands and lost assertions, which prevent a valid verdict.
     pub(crate) fn record_gaps(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
-        let lost = lost_assertions(&mut supervisor.cluster);
+        let lost = assertion_gaps(&mut supervisor.cluster);
         // Record one gap per reason, so that a suite that waives one reason does not waive the others.
         let by_reason = self.gaps.union(&lost).into_group_map_by(|gap| gap.reason);
         for (reason, gaps) in by_reason.into_iter().sorted() {
@@ -178,7 +179,7 @@ impl ContainerWorkloads {
 
 /// Returns the nodes that run from images, and a manifest that says how to run commands in them, but lists none yet.
 fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<ContainerPrograms>, Manifest)> {
-    let mut candidates = Vec::new();
+    let mut containers = Vec::new();
     let mut manifest = Manifest::default();
     for name in cluster.nodes().keys().cloned().collect_vec() {
         if !cluster.local_instance(&name).is_ok_and(|it| it.has_image()) {
@@ -196,15 +197,15 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<ContainerPrograms>, 
             must_keep_running: is_workload && !node.receives_faults(),
         };
         manifest.containers.insert(name.clone(), container);
-        // An exited workload container stays a candidate, so that running its commands reports an error.
+        // An exited workload container does not count as exited, so that running its commands reports an error.
         let has_ended = !is_workload && !cluster.is_running_or_restarting(&name);
         let programs = programs_of(&node_dir);
-        candidates.push(ContainerPrograms { name, programs, is_workload, has_exited: has_ended });
+        containers.push(ContainerPrograms { name, programs, is_workload, has_exited: has_ended });
     }
-    Ok((candidates, manifest))
+    Ok((containers, manifest))
 }
 
-fn lost_assertions(cluster: &mut Cluster) -> BTreeSet<Undecided> {
+fn assertion_gaps(cluster: &mut Cluster) -> BTreeSet<Undecided> {
     let names = cluster.nodes().keys().cloned().collect_vec();
     let loss = |name: String| {
         let reason = cluster.local_instance(&name).ok()?.find_assertion_loss()?;

@@ -1,7 +1,7 @@
 //! Grants *quiet periods*, in which no fault is active. Tests written for the Antithesis platform consist of programs,
 //! called *test commands*. One requests a quiet period by running `$ANTITHESIS_STOP_FAULTS`. That heals all faults, and
-//! cancels those planned for the period. A test that asks constantly would never see a fault. So each *entry* of the
-//! suite's `faults` has its first injection postponed, not cancelled, and no test command starts while it waits.
+//! cancels those planned for the period. A test that asks constantly would never see a fault. So the first injection
+//! of each *entry* in the suite's `faults` is only postponed. No test command starts until that injection begins.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ const POSTPONEMENT_MAX: Duration = Duration::from_mins(2);
 pub(crate) struct QuietPeriods {
     workloads: Vec<Arc<dyn Workload>>,
     quiet_until: Instant,
-    no_grant_before: Instant,
+    no_grant_before: Instant, // The earliest time at which the next quiet period may begin.
     /// The indexes of the entries in the suite's `faults` (`PlannedFault::spec`) that have injected a fault.
     begun_entries: BTreeSet<usize>,
 }
@@ -65,7 +65,8 @@ impl QuietPeriods {
         Ok(())
     }
 
-    /// Returns whether `fault`, already late by `overdue`, must wait for the period to end. If so, holds test commands.
+    /// Returns whether `fault`, already late by `overdue`, must wait for the period to end. If so, keeps new test
+    /// commands from starting.
     pub(crate) fn postpones(&self, fault: &PlannedFault, overdue: Duration) -> bool {
         let remaining = self.quiet_until.saturating_duration_since(Instant::now());
         let waits = !remaining.is_zero()
@@ -75,7 +76,7 @@ impl QuietPeriods {
         waits
     }
 
-    /// Returns whether `fault` may begin now. If so, delays requests so that the fault can take effect.
+    /// Returns whether `fault` may begin now. If so, delays the next quiet period so that it can take effect.
     pub(crate) fn admit(&mut self, fault: &PlannedFault) -> Result<bool> {
         let now = Instant::now();
         if now < self.quiet_until {

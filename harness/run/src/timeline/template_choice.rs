@@ -23,6 +23,7 @@ pub(crate) struct ContainerPrograms {
 
 #[derive(Default)]
 pub(crate) struct TemplateChoice {
+    /// The programs of the chosen template, by the names that they have in the history.
     pub(crate) commands: BTreeMap<String, Command>,
     /// The templates that other seeds choose.
     pub(crate) other_templates: Vec<String>,
@@ -40,9 +41,10 @@ impl TemplateChoice {
     pub(crate) fn new(containers: &[ContainerPrograms], seed: u64) -> Result<TemplateChoice> {
         let running = containers.iter().filter(|container| !container.has_exited);
         let runnable = running.flat_map(ContainerPrograms::commands).collect_vec();
-        let has_drivers = runnable.iter().any(|command| runs_under_faults(&command.name));
-        let eligible = runnable.iter().filter(|it| !has_drivers || runs_under_faults(&it.name));
-        let templates: BTreeSet<String> = eligible.map(|it| it.template.clone()).collect();
+        let any_runs_under_faults = runnable.iter().any(|command| runs_under_faults(&command.name));
+        let eligible =
+            runnable.iter().filter(|it| !any_runs_under_faults || runs_under_faults(&it.name));
+        let eligible_templates: BTreeSet<String> = eligible.map(|it| it.template.clone()).collect();
         let mut choice = TemplateChoice::default();
         for container in containers {
             for Program { template, name } in container.commands() {
@@ -55,7 +57,7 @@ impl TemplateChoice {
                 let reason =
                     if !runnable.iter().any(|it| it.template == *template && it.name == *name) {
                         "its container has exited"
-                    } else if !templates.contains(template) {
+                    } else if !eligible_templates.contains(template) {
                         "its template has no driver or `anytime_` command"
                     } else {
                         continue;
@@ -63,9 +65,9 @@ impl TemplateChoice {
                 choice.skipped.push(format!("{template}/{name} of {} ({reason})", container.name));
             }
         }
-        choice.other_templates.extend(templates);
+        choice.other_templates.extend(eligible_templates);
         if let Some(index) = seed.checked_rem(choice.other_templates.len() as u64) {
-            let template = choice.other_templates.remove(index as usize);
+            let template = choice.other_templates.remove(index as usize); // There is at least one template.
             choice.add_commands(containers, &template);
         }
         Ok(choice)

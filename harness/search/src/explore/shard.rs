@@ -27,7 +27,7 @@ impl ExplorationState {
         if let Some(own) = self.shard {
             bail!("{} is only shard {own}: resume what `schism merge` writes", base_dir.display());
         }
-        self.forget_errors();
+        self.forget_errors(); // The causes of earlier harness errors may have been fixed since.
         // `calls` holds an ID for each `explore` invocation behind a state, and identifies the base. If it is empty,
         // use the hash of the state file, which is the same for all shards.
         if self.calls.is_empty() {
@@ -42,7 +42,7 @@ impl ExplorationState {
         let mut state = ExplorationState::new(self.space.clone(), results.seed, Some(shard));
         state.results.bugs =
             results.bugs.iter().map(|bug| Bug { runs: 0, ..bug.clone() }).collect();
-        state.numbers = self.numbers.clone();
+        state.numbers = self.numbers.clone(); // The run numbers that are already used.
         state.corpus = self.corpus.clone();
         state.base = Some(Box::new(self));
         Ok(state)
@@ -62,7 +62,7 @@ impl ExplorationState {
         }
     }
 
-    /// Returns a hash that is equal for explorations of the same suites, on any machine.
+    /// Hashes the *search space*: the suites and faults from which runs are generated. It is equal on all machines.
     pub(super) fn space_id(&self) -> String {
         let mut space = self.space.clone();
         space.lacks_fuse = false; // This field describes the machine, so it must not affect the hash.

@@ -22,9 +22,10 @@ pub(crate) struct ExecArguments {
 }
 
 pub(crate) fn exec(arguments: &ExecArguments) -> Result<u8, Failure> {
-    let client = arguments.cluster.find_cluster().map_err(Failure::usage)?;
-    let connection = client.send(&ControlRequest::Attach)?;
-    let attachment = client.receive_attachment(&connection)?;
+    // Ask `schism up` for the details of its nodes. The connection stays open, and closes when the cluster stops.
+    let control_client = arguments.cluster.find_cluster().map_err(Failure::usage)?;
+    let connection = control_client.send(&ControlRequest::Attach)?;
+    let cluster_info = control_client.receive_attachment(&connection)?;
     let mut command = command_or_shell(&arguments.command);
-    run_attached(&mut command, &client, &attachment, &connection).map(|exit| exit.code)
+    run_attached(&mut command, &control_client, &cluster_info, &connection).map(|exit| exit.code)
 }

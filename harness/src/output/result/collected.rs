@@ -15,7 +15,7 @@ pub(crate) enum SnapshotForm {
 pub(crate) struct CollectedFindings {
     pub(crate) findings: Vec<Finding>,
     /// How the findings match the suite's `known-failures` (its expected violations).
-    known: Option<KnownOutcome>,
+    known_failures: Option<KnownOutcome>,
     /// Whether a run or a search for bugs stopped early, so that findings may be missing.
     pub(crate) is_incomplete: bool,
 }
@@ -23,16 +23,17 @@ pub(crate) struct CollectedFindings {
 impl CollectedFindings {
     pub(crate) fn add(&mut self, findings: &[Finding], known: Option<&KnownOutcome>) {
         self.findings.extend_from_slice(findings);
-        match (&mut self.known, known) {
+        match (&mut self.known_failures, known) {
             (Some(all), Some(known)) => all.merge(known),
-            (None, _) => self.known = known.cloned(),
+            (None, _) => self.known_failures = known.cloned(),
             (Some(_), None) => {}
         }
     }
 
-    /// Lists where a new bug could leave the snapshot unchanged, such as an unknown verdict. Ignores known failures.
+    /// Describes the incomplete checks, such as those with an unknown verdict. A new bug that only they could find
+    /// would leave the snapshot unchanged. Known failures are ignored.
     pub(crate) fn not_checked(&self) -> Vec<String> {
-        match &self.known {
+        match &self.known_failures {
             Some(known) => Snapshot::not_checked(&known.unexpected_findings(&self.findings)),
             None => Snapshot::not_checked(&self.findings),
         }
@@ -42,7 +43,7 @@ impl CollectedFindings {
         match form {
             SnapshotForm::Full => Snapshot::full(&self.findings),
             SnapshotForm::Outline => {
-                Snapshot::outline_with_known(&self.findings, self.known.as_ref())
+                Snapshot::outline_with_known(&self.findings, self.known_failures.as_ref())
             }
         }
     }

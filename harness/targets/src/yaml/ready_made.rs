@@ -58,26 +58,25 @@ fn role_error(role: usize, key: &str, message: impl Into<String>) -> ValidationE
 }
 
 /// Decides which ready-made role serves clients, and lets `target` inherit the client and replica settings of its base.
-/// A role with `clients: true` wins. If no role serves clients yet, the first ready-made one that gets faults is used.
+/// That is the one with `clients: true`. If no role at all can serve clients, it is the first ready-made role that gets
+/// faults and does not set `clients`.
 pub(super) fn select_client_role(
     target: &mut Description,
     bases: &[Option<ReadyMadeTarget>],
 ) -> ValidationResult {
     let roles = &target.roles;
     // A role without a base can serve clients only if the suite names a client, or the role sets `clients: true`.
-    let has_clients = |role: &NodeRole| {
+    let can_serve = |role: &NodeRole| {
         role.serves_clients() && (target.client.is_some() || role.clients == Some(true))
     };
     let ready_made = || roles.iter().enumerate().filter(|(_, role)| role.like.is_some());
     let explicit = ready_made().find(|(_, role)| role.serves_clients());
-    let default =
+    let fallback =
         ready_made().find(|(_, role)| role.kind() == NodeKind::Tested && role.clients.is_none());
-    let Some((index, role)) = explicit.or(default.filter(|_| !roles.iter().any(has_clients)))
-    else {
+    let Some((index, role)) = explicit.or(fallback.filter(|_| !roles.iter().any(can_serve))) else {
         return Ok(());
     };
-    if let Some(other) =
-        roles.iter().find(|other| has_clients(other) && !std::ptr::eq(*other, role))
+    if let Some(other) = roles.iter().find(|other| can_serve(other) && !std::ptr::eq(*other, role))
     {
         let message = format!(
             "`{}` serves clients too, and a checker would take both for one database",
@@ -108,7 +107,7 @@ pub(super) fn select_client_role(
     Ok(())
 }
 
-/// Returns each role's description, merged over its base, or over `target` if it has none.
+/// Returns each role's description (its YAML settings), merged over its base, or over `target` if it has none.
 pub(super) fn describe_roles(
     target: &Description,
     bases: &[Option<ReadyMadeTarget>],

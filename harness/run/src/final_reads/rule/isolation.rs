@@ -63,6 +63,7 @@ pub(super) fn next_action(
         [.., active @ Isolation { ended: None, .. }] => {
             return Some(next_while_isolated(cx, stages, active, time));
         }
+        // The first isolation waits until the suite's background work, such as compaction, is over.
         [] if !stages.is_empty() => {
             ("the end of `background-work`", cx.deadlines.background_end, false)
         }
@@ -71,6 +72,7 @@ pub(super) fn next_action(
             if cx.repaired_at.is_some_and(|repaired_at| repaired_at <= first.began) {
                 return Some(FinalReadAction::Repair);
             }
+            // Stalls postpone the `deadline` for convergence, but we wait only until `give_up_at`.
             let limits = cx.deadlines.local_read_deadline();
             let wait_reason = "the replicas to converge (`phases.quiesce`)";
             (wait_reason, limits.deadline.min(limits.give_up_at), time >= limits.deadline)
@@ -100,8 +102,8 @@ fn next_while_isolated(
 ) -> FinalReadAction {
     let answer_deadline = cx.deadlines.isolation_deadline(active.began);
     let is_first = cx.isolations.len() == 1;
-    // Returns when a stage's next round may begin. Returns `None` once a round has read all keys, or the retries have
-    // run out. The second isolation reads only the stages that had a miss.
+    // Returns when a stage's next round may begin. Returns `None` once a round has read all keys (not just a sample),
+    // or the retries have run out. The second isolation reads only the stages that had a miss.
     let next_round_at = |stage: &ReadStage<'_>| match stage.last_round() {
         Some(last) if last.round.began >= active.began => {
             let is_complete = last.missing_answers.is_empty() && !last.round.note.is_sample;
@@ -113,7 +115,8 @@ fn next_while_isolated(
     };
     let unfinished: Vec<_> =
         stages.iter().filter_map(|stage| Some((next_round_at(stage)?, stage))).collect();
-    // A miss is a violation only in a round that begins after this time. In an early isolation, no round does.
+    // A miss is a violation only in a round that begins after this time. If the isolation began before the deadline
+    // for convergence, no miss may count, so we choose a time that is too late for any round.
     let strict_after = if active.is_past_deadline {
         active.began
     } else {

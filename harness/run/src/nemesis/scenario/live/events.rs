@@ -23,7 +23,7 @@ impl LiveScenario {
         call: &mut OpenCall,
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
-        // Reject a role (a named group of nodes) that the suite lacks. The copy keeps the real bindings unchanged.
+        // Reject a role (node group) that the suite lacks. Validation updates bindings and faults; we discard both.
         if call.step.awaited_role().is_some() {
             let mut bindings = self.round.bindings.clone();
             validate_step(&call.step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
@@ -38,7 +38,7 @@ impl LiveScenario {
         }
         let state = match trigger {
             Trigger::Leader => {
-                let leader = &self.round.bindings.ranked_nodes[0]; // `order` lists the nodes, leader first.
+                let leader = &self.round.bindings.ranked_nodes[0]; // The leader is ranked first.
                 call.answer = leader_answer(leader);
                 return Ok(CallState::Done);
             }
@@ -81,9 +81,10 @@ impl LiveScenario {
             Err(_) => {
                 // For the message, prefer the former leaders that are in the same group as a candidate.
                 let group = |node: &String| cx.cluster.nodes()[node].probe.node.group();
-                let is_peer = |old: &&String| candidates.iter().any(|it| group(old).contains(it));
+                let shares_group =
+                    |former: &&String| candidates.iter().any(|it| group(former).contains(it));
                 let mut former_leaders: Vec<_> =
-                    bindings.leaders.iter().filter(is_peer).cloned().collect();
+                    bindings.leaders.iter().filter(shares_group).cloned().collect();
                 if former_leaders.is_empty() {
                     former_leaders.clone_from(&bindings.leaders);
                 }
@@ -109,7 +110,7 @@ impl LiveScenario {
         let suite = &cx.cluster.plan.suite;
         validate_step(step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
         if step.tags().contains(&FaultTag::InterceptsDisk) {
-            self.require_prepared(FaultTag::InterceptsDisk)?; // Interception must be set up at startup.
+            self.require_prepared(FaultTag::InterceptsDisk)?; // Disks are intercepted only from startup.
         }
         if matches!(trigger, Trigger::Operations { .. }) && suite.workloads.is_empty() {
             bail!(CallError::Refused("only a workload's operations count, and none runs".into()));
