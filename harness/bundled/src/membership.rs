@@ -24,7 +24,8 @@ impl MembershipApi for BundledStore {
         add_health(&mut view, &rows).context("KV.MEMBERS did not return members")?;
         let info = control::info(node.address, timeout).await?;
         let field = |name| control::info_field(&info, name);
-        view.received_bytes = field("exchange_received_bytes")?;
+        view.received_bytes = field("exchange_received_bytes")?; // Bytes received in syncs with other replicas.
+        // These count the replicas that the node must still sync with, and the records that belong on other nodes.
         view.backlog = match (field("catching_up")?, field("misplaced_records")?) {
             (0, 0) => None,
             (0, records) => Some(format!("has yet to hand over {records} records")),
@@ -35,11 +36,11 @@ impl MembershipApi for BundledStore {
 
     async fn request(
         &self,
-        via: &NodeContext,
+        contact_node: &NodeContext,
         change: &Change,
         timeout: Duration,
     ) -> Result<(), ChangeError> {
-        request(via.address.into(), change, timeout).await
+        request(contact_node.address.into(), change, timeout).await
     }
 
     fn exits_when_removed(&self) -> bool {
@@ -47,6 +48,7 @@ impl MembershipApi for BundledStore {
     }
 }
 
+/// Sends `change` to the node at `address` as a `KV.CHANGE` command.
 pub(crate) async fn request(
     address: Endpoint,
     change: &Change,
@@ -68,7 +70,7 @@ pub(crate) async fn request(
 
 fn view_of(map: &ClusterMap) -> MembershipView {
     let members = map.members.iter().map(|entry| {
-        // During a change, report the weight that the member will have afterwards. A leaving member has none.
+        // During a change, report the weight in `change.to`, the members after the change. A leaving member has none.
         let weight = map.change.as_ref().map_or(Some(entry.weight), |change| {
             let new_entry = change.to.iter().find(|(node, _)| node.as_str() == entry.node);
             new_entry.map(|(_, weight)| *weight)
@@ -76,7 +78,7 @@ fn view_of(map: &ClusterMap) -> MembershipView {
         let member = Member {
             is_leaving: weight.is_none(),
             is_dead: map.dead.iter().any(|dead| dead.as_str() == entry.node),
-            token_seed: entry.token_seed.clone(),
+            token_seed: entry.token_seed.clone(), // If it replaced a member, it hashes this name to get the same keys.
             weight,
             ..Member::default()
         };
@@ -91,7 +93,8 @@ fn view_of(map: &ClusterMap) -> MembershipView {
     }
 }
 
-/// Fills in each member's share of the ring and health from the reply to `KV.MEMBERS`. `None` if it is malformed.
+/// Fills in each member's share of the keys and its health from the reply to `KV.MEMBERS`, which has one row of
+/// alternating field names and values for each member. Returns `None` if the reply is malformed.
 fn add_health(view: &mut MembershipView, rows: &Reply) -> Option<()> {
     let Reply::Array(rows) = rows else { return None };
     for row in rows {
@@ -113,7 +116,7 @@ fn add_health(view: &mut MembershipView, rows: &Reply) -> Option<()> {
 fn to_change_error(error: &RequestError) -> ChangeError {
     let is_definite = match error {
         RequestError::Unsent(_) => true,
-        // The error `UNDECIDED` means that consensus was not reached in time. The change may still win later.
+        // The error `UNDECIDED` means that consensus was not reached in time. The change may still be applied later.
         RequestError::Refused(reason) => {
             !reason.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
         }

@@ -32,7 +32,7 @@ use crate::{config, validate};
 const REDIS_PORT: u16 = 6379;
 /// The longest time until a failed peer is marked down. A ping follows 150 ms of silence, and times out after 500 ms.
 const FAILURE_DETECTION_TIMEOUT: Duration = Duration::from_millis(750);
-/// The request rate that `schism sweep` uses when it compares quorum sizes, summed over all of them.
+/// The total request rate when `schism sweep` compares quorum sizes. All the sizes that it compares share this rate.
 const SWEEP_OPERATIONS_PER_SECOND: u32 = 900;
 /// The capability to crash a node at a named point in its code.
 pub(crate) const CRASH_POINTS: Capability = Capability::Custom("named crash points");
@@ -58,16 +58,16 @@ impl Target for BundledStore {
             ports: vec![CLIENT_PORT, PEER_PORT],
             interactive_port: Some(REDIS_PORT),
             capabilities: vec![
-                Capability::ReplicaReads,
-                Capability::Digests,
-                Capability::BackgroundWork,
+                Capability::ReplicaReads,   // Every node serves reads.
+                Capability::Digests,        // Nodes report hashes of their data.
+                Capability::BackgroundWork, // Nodes report whether replication work is pending.
                 Capability::Upgrade,
                 CRASH_POINTS,
                 DISK_IDENTITY,
                 PLANTED_BUGS,
             ],
-            needs_sandbox: false,
-            is_lightweight: true,
+            needs_sandbox: false, // The store injects clock and disk faults itself.
+            is_lightweight: true, // Nodes start fast and need little CPU.
             is_schism_subcommand: true,
             rejects_foreign_data_dir: true,
             quorums,
@@ -85,8 +85,9 @@ impl Target for BundledStore {
         let serialized = serde_yaml::to_string(&config::for_node(plan, node));
         let config = serialized.context("failed to write its configuration")?;
         launch.files.insert(CONFIG_FILE.to_owned(), config);
-        let mut environment = marks::environment(&node.directory); // Makes the node record code coverage.
-        // This sets `insecure: true`. We use a variable because a run may start an old release that rejects the key.
+        let mut environment = marks::environment(&node.directory); // Makes the node count notable code paths.
+        // Let the node listen beyond loopback without authentication. The configuration key `insecure` does the same,
+        // but a run may start an old release that rejects that key.
         environment.insert(INSECURE_VARIABLE.to_owned(), "1".to_owned());
         Ok(Launch { environment, startup_timeout: node.timeouts.startup(), ..launch })
     }
@@ -110,6 +111,7 @@ impl Target for BundledStore {
 
 impl ClientEnvironment for BundledStore {
     fn connection_strings(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        // A *spare* is a node that stays stopped until it joins the cluster.
         let member = node.nodes.iter().find(|peer| !peer.is_spare).context("it has no member")?;
         Ok([("REDIS_URL".to_owned(), format!("redis://{}", member.address))].into())
     }

@@ -27,7 +27,7 @@ pub struct NodeProbe {
     pub(super) journal: Journal,
     /// Whether the node is shutting down for a restart, so that its replies do not count as a sign of recovery.
     pub(super) is_stopping: Arc<AtomicBool>,
-    pub(super) after_start: AfterStart,
+    pub(super) after_start: AfterStart, // The outcome of the command that the target runs after each start.
     /// How long the health check of its container may take, if it has one.
     pub(super) health_timeout: Duration,
 }
@@ -56,6 +56,7 @@ impl NodeProbe {
     }
 
     /// Returns the node's peer count and pending replica syncs. Fails while it shuts down or does not answer.
+    /// If the target cannot report on replication, this only checks readiness and returns an empty status.
     pub async fn status(&self, timeout: Duration) -> Result<Status> {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
         self.after_start.ensure_succeeded()?;
@@ -92,6 +93,7 @@ impl NodeProbe {
         self.with_timeout(timeout, self.leader()?.promote(&self.node, timeout)).await
     }
 
+    /// *Panics* if the target has no membership API. Validation rejects suites that would need one on such a target.
     pub(crate) fn membership(&self) -> &dyn MembershipApi {
         self.target.membership().expect("the suite was checked for the target's capabilities")
     }

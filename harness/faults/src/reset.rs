@@ -25,7 +25,7 @@ const OTHER_RECEIVER_PAUSE: Duration = Duration::from_millis(2);
 fault_options! {
     /// Parameters of connection resets.
     pub struct ResetSpec {
-        /// Resets links between these groups.
+        /// Resets the connections between these groups of nodes.
         #[serde(default, deserialize_with = "selector::lists", skip_serializing_if = "Vec::is_empty")]
         #[schemars(with = "Vec<Selectors>")]
         groups: Vec<Vec<String>>,
@@ -36,10 +36,11 @@ fault_options! {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         clients: bool,
     }
-    selectors: groups
+    selectors: groups // Declares that this field holds node selectors, such as `n1` or `leader`.
 }
 
 impl ResetSpec {
+    /// Says how links are chosen. Partitions also choose by *shapes*, such as `halves`, but a reset has none.
     fn selection(&self) -> LinkSelection<'_> {
         let (groups, direction, clients) = (&self.groups, Direction::Both, self.clients);
         LinkSelection { common: self.common(), shapes: &[], groups, direction, clients }
@@ -92,7 +93,7 @@ impl Fault for Reset {
 
     fn draw(spec: &ResetSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let links = spec.selection().draw(/* shape */ None, cx, rng);
-        vec![cx.for_whole_window(ResetAct { links, port: spec.port })]
+        vec![cx.for_whole_window(ResetAct { links, port: spec.port })] // The act spans all the time planned for it.
     }
 
     fn describe_act(act: &ResetAct) -> ActInfo {

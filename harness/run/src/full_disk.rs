@@ -8,15 +8,16 @@ use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
 /// How long the disk may have been full before the harness noticed.
 const MARGIN_NANOS: u64 = 2_000_000_000;
 
+/// Replaces each test command failure that the full disk may have caused with a reason for the verdict Unknown.
 pub(super) fn downgrade_full_disk_failures(history: &History, findings: &mut [Finding]) {
-    // The history's fault events include `Limits` records, which list the reasons for an Unknown verdict.
+    // `nemesis()` returns the harness's own events. A `Limits` event lists the reasons for Unknown in `undecided`.
     let disk_full = history.nemesis().iter().find_map(|event| {
         let mut reasons = Limits::from_event(event)?.undecided.into_iter();
         Some((event.time, reasons.find(|it| it.reason == Reason::ResultsDiskFull)?))
     });
     let Some((noticed_at, disk_full_reason)) = disk_full else { return };
     let is_due_to_disk = |anomaly: &mut Anomaly| {
-        let mut end_times = anomaly.witness.iter().map(|it| it.ended.unwrap_or(noticed_at));
+        let mut end_times = anomaly.witness.iter().map(|run| run.ended.unwrap_or(noticed_at));
         anomaly.kind == AnomalyKind::FailedTestCommand
             && end_times.all(|end| end.saturating_add(MARGIN_NANOS) >= noticed_at)
     };

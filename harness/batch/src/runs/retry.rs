@@ -6,14 +6,15 @@
 use checker::{FaultWindow, Finding, Reason, Verdict};
 
 /// Whether a run with these `findings` and `faults` is unknown only because of the harness or the machine.
-/// `had_light_load` means that the servers had little work. If the machine was busy, they were then not the cause.
+/// `had_light_load` means that the servers used little CPU and disk, so they cannot have overloaded the machine.
 pub(super) fn is_transient(
     findings: &[Finding],
     faults: &[FaultWindow],
     had_light_load: bool,
 ) -> bool {
     let is_environmental = |reason| match reason {
-        // A fault that never began or finished may be the server's doing: it may have awaited a leader in vain.
+        // The server may be to blame if a fault never began, for example because there was no leader to hit. The same
+        // holds if a membership change never finished, which `incomplete` reports.
         Reason::FaultWithoutEffect | Reason::FaultNotScheduled => faults.iter().all(|fault| {
             fault.begin.is_some()
                 && fault.incomplete().is_none()
@@ -27,8 +28,8 @@ pub(super) fn is_transient(
         && findings.iter().flat_map(Finding::reasons).all(is_environmental)
 }
 
-/// Whether `fault` had no effect by chance, and not because the server had hung. A later success of the same fault on
-/// the same nodes proves that. A `command` fault always counts as chance, because the user's script reports its effect.
+/// Whether `fault` had no effect by chance, and not because the server had hung. It was chance if the same fault later
+/// took effect on the same nodes. For a `command` fault it always is, because the user's script reports the effect.
 fn missed_by_chance(fault: &FaultWindow, all: &[FaultWindow]) -> bool {
     let identity =
         |fault: &FaultWindow| (fault.kind.clone(), fault.nodes.clone(), fault.description.clone());
@@ -62,7 +63,7 @@ mod tests {
     fn fault(kind: &str, node: &str, begin: Option<u64>, took_effect: bool) -> FaultWindow {
         let fault = serde_json::json!({
             "fault": 1, "kind": kind, "nodes": [node], "description": "", "evidence": {},
-            "begin": begin, "recalled": 9, "end": 9, "took_effect": took_effect,
+            "begin": begin, "recalled": 9, "end": 9, "took_effect": took_effect, // `recalled`: healing began.
         });
         serde_json::from_value(fault).unwrap()
     }
@@ -80,11 +81,11 @@ mod tests {
     #[test]
     fn a_server_that_fell_silent_rules_a_retry_out() {
         for kind in ["partition", "disk"] {
-            let idle = || fault(kind, "n1", Some(5), false);
-            assert!(!is_retried(&[idle()]));
-            assert!(!is_retried(&[fault(kind, "n1", Some(1), true), idle()]));
-            assert!(!is_retried(&[idle(), fault(kind, "n2", Some(7), true)]));
-            assert!(is_retried(&[idle(), fault(kind, "n1", Some(7), true)]));
+            let missed = || fault(kind, "n1", Some(5), false);
+            assert!(!is_retried(&[missed()]));
+            assert!(!is_retried(&[fault(kind, "n1", Some(1), true), missed()]));
+            assert!(!is_retried(&[missed(), fault(kind, "n2", Some(7), true)]));
+            assert!(is_retried(&[missed(), fault(kind, "n1", Some(7), true)]));
         }
     }
 }

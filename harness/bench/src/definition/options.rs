@@ -21,7 +21,7 @@ use super::{Pace, Spike, Threshold};
 #[command(next_help_heading = "Load (overrides the keys of `bench` in the file)")]
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub struct Options {
-    /// Whether `--address` names servers that are already running. The file need not list their keyspaces.
+    /// Whether `--address` names servers that are already running. The file need not declare their key prefixes.
     #[arg(skip)]
     #[serde(skip)]
     pub is_external: bool,
@@ -38,11 +38,11 @@ pub struct Options {
     #[arg(long, alias = "threshold", value_delimiter = ',')]
     #[serde(deserialize_with = "thresholds")]
     pub(super) thresholds: Vec<Threshold>,
-    /// Inject the faults of a suite; those of a benchmark file are injected by default
+    /// If the file is a test suite, inject its faults; a benchmark file's faults are injected by default
     #[arg(long)]
     #[serde(skip)]
     pub(super) faults: bool,
-    /// Leave out the faults of the file. A suite with faults needs this or --faults for a threshold or a gate
+    /// Leave out the file's faults. To apply thresholds or a gate to a suite with faults, pass this or --faults
     #[arg(long, conflicts_with = "faults")]
     #[serde(skip)]
     pub(super) no_faults: bool,
@@ -54,7 +54,7 @@ pub struct Options {
     #[arg(long)]
     #[serde(deserialize_with = "deserialize_from_str::<_, Mix, _>")]
     pub(super) mix: Option<Mix>,
-    /// How keys are chosen: uniform, zipfian, latest [default: zipfian; for mix d latest]
+    /// How keys are chosen: uniform, zipfian, latest [default: zipfian; latest with --mix d]
     #[arg(long, value_parser = parse_variant::<KeyDistribution>)]
     pub(super) distribution: Option<KeyDistribution>,
     /// Records that are written before the first step [default: 10000]
@@ -67,7 +67,7 @@ pub struct Options {
     /// Prefix of the keys [default: the cluster's first keyspace, else bench]
     #[arg(long, value_name = "NAME")]
     pub(super) keyspace: Option<String>,
-    /// Connections, spread over the nodes [default: 32; with a spike 256, for RESP and etcd]
+    /// Connections, spread over the nodes [default: 32; 256 for a spike on a RESP or etcd server]
     #[arg(long, value_name = "COUNT")]
     pub(super) connections: Option<u32>,
     /// Maximum requests in flight on each connection [default: 1]
@@ -80,7 +80,8 @@ pub struct Options {
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) warm_up: Option<Duration>,
-    /// Time that each step is measured [default: 3s; with faults 20s, or their phases; with a spike 20s after it]
+    /// Time that each step is measured [default: 3s; with faults, the file's `phases` or else 20s;
+    /// with a spike, until 20s after it ends]
     #[arg(long, value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
     pub(super) duration: Option<Duration>,
@@ -90,7 +91,7 @@ pub struct Options {
     pub(super) timeout: Option<Duration>,
     #[command(flatten)]
     #[serde(skip)]
-    pub(super) replication: Replication,
+    pub(super) replication: Replication, // Overrides the bundled store's replica count, quorums and conflict policy.
 }
 
 /// How operations are spaced in an open loop, which sends at a given rate without waiting for replies.

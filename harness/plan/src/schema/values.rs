@@ -28,14 +28,14 @@ macro_rules! schemas {
     )*};
 }
 
-schemas! { |generator|
-    RateRamp = {
+schemas! { |generator| // The schemas use `generator` to refer to each other.
+    RateRamp = { // Request rates by time. Between two times, the rate changes linearly.
         "type": "object",
         "propertyNames": generator.subschema_for::<DurationText>(),
         "additionalProperties": { "type": "number", "minimum": 0 },
     }
     NodeName = { "type": "string", "pattern": "^[A-Za-z0-9._-]+$", "examples": ["n1"] }
-    Selector = {
+    Selector = { // Selects nodes by name, by role, or by whether they lead.
         "type": "string",
         "pattern": "^((role|leader|followers?|others):)?[A-Za-z0-9._-]+$",
         "examples": ["n1", "leader", "follower", "followers", "role:router", "leader:shard1"],
@@ -43,11 +43,11 @@ schemas! { |generator|
     Selectors = {
         "anyOf": [generator.subschema_for::<Selector>(), generator.subschema_for::<Vec<Selector>>()],
     }
-    NodeGroups = {
+    NodeGroups = { // The nodes of each data centre or rack.
         "type": "object",
         "additionalProperties": generator.subschema_for::<Vec<NodeName>>(),
     }
-    NodeWeights = {
+    NodeWeights = { // Each node's relative share of the keys.
         "type": "object",
         "propertyNames": generator.subschema_for::<NodeName>(),
         "additionalProperties": { "type": "integer", "minimum": 0, "maximum": WEIGHT_MAX },
@@ -58,7 +58,7 @@ schemas! { |generator|
         "patternErrorMessage": "Expected ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD.",
         "examples": ["ssh://me@10.0.0.11", "docker:db1", "kubectl:pod/db-0"],
     }
-    HostOrCommand = {
+    HostOrCommand = { // How to reach a remote host: its address, or a command with its arguments.
         "anyOf": [generator.subschema_for::<HostName>(), generator.subschema_for::<Vec<String>>()],
     }
     // A waiver lets a run pass despite a *gap*: missing evidence that would make the verdict unknown.

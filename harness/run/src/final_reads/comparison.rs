@@ -26,10 +26,10 @@ pub(super) async fn collect_replies(batch: &FinalReads) -> Result<Vec<(String, R
                 while let Some(read) = reads.get(replies.len()).filter(|_| client.is_usable()) {
                     replies.push(match client.invoke(read).await {
                         Completion::Ok(value, _) => Some(value),
-                        Completion::Fail(_) | Completion::Info(_) => None,
+                        Completion::Fail(_) | Completion::Info(_) => None, // `Info`: the outcome is unknown.
                     });
                 }
-                client.fatal_error().cloned().map_or(Ok(()), Err)?;
+                client.fatal_error().cloned().map_or(Ok(()), Err)?; // As above, fail only if the client broke.
             }
         }
         Ok((name.clone(), replies))
@@ -51,6 +51,6 @@ pub(super) fn compare(
     let mut comparison =
         compare_replies(workload, history, reads.iter().enumerate().map(replies_to));
     let without_reply = by_node.iter().filter(|(_, replies)| replies.iter().all(Option::is_none));
-    comparison.silent = without_reply.map(|(name, _)| name.clone()).collect();
+    comparison.silent = without_reply.map(|(name, _)| name.clone()).collect(); // These nodes answered no read.
     comparison
 }

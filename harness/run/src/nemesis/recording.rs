@@ -13,12 +13,12 @@ use crate::nemesis::fault::Evidence;
 impl FaultScheduler {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
     pub(super) fn record_begin(&self, kind: Kind, mut fault: FaultRecord) -> Result<()> {
-        // In a scenario (a scripted sequence of faults), a step may have a label. Copy it to the fault that it starts.
+        // `step_evidence` describes the step of a scenario (a scripted sequence) that started a fault. Copy its label.
         let step_evidence = self.step_evidence.get(&fault.number);
         if let Some(label) = step_evidence.and_then(|it| it.get(FaultWindow::LABEL)) {
             fault.evidence.get_or_insert_default().insert(FaultWindow::LABEL.into(), label.clone());
         }
-        Ok(self.recorder.record(&mut Event { kind, ..FaultBegin(fault).to_event(0) })?)
+        Ok(self.recorder.record(&mut Event { kind, ..FaultBegin(fault).to_event(0) })?) // 0 is a placeholder time.
     }
 
     pub(super) fn record_end_request(&self, fault: &PlannedFault) -> Result<()> {
@@ -27,7 +27,7 @@ impl FaultScheduler {
     }
 
     pub(super) fn record_end(&self, fault: &PlannedFault, evidence: &Evidence) -> Result<()> {
-        let mut measured = evidence.notes().clone();
+        let mut measured = evidence.notes().clone(); // The measurements, by name.
         measured.extend(self.step_evidence.get(&fault.fault).cloned().unwrap_or_default());
         let (evidence, took_effect) = (Some(measured), Some(evidence.shows_effect()));
         let record = FaultRecord { evidence, took_effect, ..fault_record(fault) };
@@ -47,7 +47,8 @@ impl FaultScheduler {
     }
 }
 
-/// Explains why a restarted node has not recovered. `backlog` counts the replicas that it must still sync with.
+/// Answers the question "when did the restarted node recover?" for a node that did not. `backlog` counts the replicas
+/// that it must still sync with. If that is 0, the node reports no pending sync, but its data is still behind.
 pub(super) fn describe_unrecovered(backlog: Option<&Result<u64, String>>) -> String {
     match backlog {
         Some(Ok(0)) => {
@@ -70,7 +71,7 @@ pub(super) fn fault_record(fault: &PlannedFault) -> FaultRecord {
         entry: Some(fault.spec as u64), // The index in the suite's `faults`.
         nodes: fault.act.nodes.clone(),
         description: Some(fault.act.to_string()),
-        sides: fault.act.sides().map(|sides| sides.iter().map(to_names).collect()),
+        sides: fault.act.sides().map(|sides| sides.iter().map(to_names).collect()), // The sides of a partition.
         evidence: None,
         took_effect: None,
     }

@@ -5,12 +5,12 @@
 //! ```
 //!
 //! A `RunEnd` says how the cluster's run ended. [`Pipeline::execute`] does all steps. `schism run --record` calls them
-//! separately to run the cluster inside a VM, and `schism up` does so to fork between two steps.
+//! separately to run the cluster inside a VM, and `schism up` does so to fork its process between two steps.
 
 mod check;
 mod error_chain;
 mod runtime;
-mod seal;
+mod seal; // Masks the secrets in the run directory when the run ends.
 pub mod setup;
 mod time_budget;
 
@@ -71,7 +71,8 @@ impl Pipeline<'_> {
     }
 }
 
-/// Runs the cluster until its history is complete or a signal arrives. Only `schism up` has a `session`.
+/// Runs the cluster until its history is complete or a signal arrives. `network_mode` is the mode's name. Only
+/// `schism up` passes a `session`, with which faults come from a control socket instead of the plan.
 pub fn run_cluster(
     plan: &Plan,
     directory: &RunDirectory,
@@ -93,7 +94,7 @@ pub fn run_cluster(
     let recorder = progress.recorder().filter(|_| progress.finish_history());
     RunEnd {
         network_mode,
-        command_findings: None,
+        command_findings: None, // The suite's external checker commands have not run yet.
         origin: recorder.map(|recorder| recorder.clock().wall_start),
         is_interrupted: error.as_ref().is_some_and(anyhow::Error::is::<Interrupted>),
         error: error.as_ref().map(format_error_chain),

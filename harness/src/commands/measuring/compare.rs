@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 
 use batch::executor::Cancelled;
-use batch::subject::{RunSubject, SubjectFile};
+use batch::subject::{RunSubject, SubjectFile}; // A *subject* is a suite or benchmark, with the build to run.
 use bench::compare::text::{comparison_text, headline};
 use bench::compare::{AlternatingRuns, Comparison, RunConditions, conditions};
 use bench::definition::{Benchmark, Options};
@@ -43,11 +43,11 @@ be chance; 254 wrong usage or suites with different loads, 255 the harness faile
 #[command(after_help = EXAMPLES, mut_arg("jobs", |arg| arg.default_value("1")))]
 #[command(mut_arg("seeds", |arg| arg.default_value("10")))]
 pub(crate) struct CompareArguments {
-    /// Baseline: the directory of a run, of several, of a benchmark or of a sweep; or a suite or benchmark to run now
+    /// Baseline: a directory with the results of runs, a benchmark or a sweep; or a suite or benchmark to run now
     before: String,
     /// Candidate, of the same kind as BEFORE
     after: String,
-    /// Run this suite or benchmark, with BEFORE and AFTER as two builds of its server: the target's `program`
+    /// Run this suite or benchmark with two builds of its server: BEFORE and AFTER replace the target's `program`
     #[arg(long)]
     suite: Option<String>,
     #[command(flatten)]
@@ -74,9 +74,9 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     if let Some(suite) = &arguments.suite {
         let (subject, _) = load_side(suite)?;
         let runs = reporter.create_output_dir(&arguments.runs)?;
-        let using =
+        let with_build =
             |build, file| subject.with_build(build, runs.join(file)).map_err(Failure::usage);
-        let subjects = [using(before, "before.yaml")?, using(after, "after.yaml")?];
+        let subjects = [with_build(before, "before.yaml")?, with_build(after, "after.yaml")?];
         return run_alternately(subjects, runs, arguments, reporter);
     }
     let load = |name: &str| (!Path::new(name).is_dir()).then(|| load_side(name)).transpose();
@@ -86,6 +86,7 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
             let (no_runs, waivers) = ((Scope::default(), None), &arguments.waive.waivers);
             report_comparison([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
         }
+        // Two suites or two benchmarks, which take turns (are *paired*). `old` and `new` are their run conditions.
         [Some((before, old)), Some((after, new))] if before.subcommand() == after.subcommand() => {
             let gaps = conditions::gaps(&[old], &[new], /* are_paired */ true);
             ensure_gaps_waived(gaps, &waivers(&after, arguments))?;

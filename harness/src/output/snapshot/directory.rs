@@ -27,7 +27,7 @@ const EXTENSION: &str = "snap";
 #[derive(Clone, Copy)]
 pub(crate) struct SnapshotDirectory<'o> {
     options: &'o SnapshotOptions,
-    path: &'o Path,
+    path: &'o Path, // Called `DIR` in the comments.
 }
 
 impl SnapshotOptions {
@@ -49,42 +49,43 @@ impl SnapshotDirectory<'_> {
         reporter: &mut Reporter,
         check: impl Fn(&Path, &mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
-        let (mut pairs, mut dirs) = (Vec::new(), BTreeSet::new());
+        let (mut checks, mut snapshot_dirs) = (Vec::new(), BTreeSet::new()); // A check is (snapshot, history).
         for argument in histories {
             let root =
                 if is_history(argument) { argument.parent().unwrap_or(argument) } else { argument };
             let mut files = files_below(argument, &is_history)?;
-            files.retain(|file| file == argument || !has_extension(file, &[EXTENSION, "md"]));
-            let name = |file: &PathBuf| {
+            files.retain(|file| file == argument || !has_extension(file, &[EXTENSION, "md"])); // Skip documentation.
+            let to_snapshot = |file: &PathBuf| {
                 file.strip_prefix(root).unwrap_or(file).with_added_extension(EXTENSION)
             };
-            let names: Vec<_> = files.iter().map(name).collect();
-            let dir = self.snapshot_directory(root, &names);
-            pairs.extend(names.iter().map(|name| dir.join(name)).zip(files));
-            dirs.insert(dir);
+            let snapshots: Vec<_> = files.iter().map(to_snapshot).collect();
+            let dir = self.snapshot_directory(root, &snapshots);
+            checks.extend(snapshots.iter().map(|name| dir.join(name)).zip(files));
+            snapshot_dirs.insert(dir);
         }
-        if let Some((snapshot, file)) = pairs.iter().duplicates_by(|(path, _)| path).next() {
+        if let Some((snapshot, file)) = checks.iter().duplicates_by(|(path, _)| path).next() {
             let [file, snapshot] = [file, snapshot].map(|path| path.display());
             bail_usage!("{file} would share {snapshot} with another history");
         }
-        if pairs.is_empty() {
+        if checks.is_empty() {
             bail_usage!("there is no history in {}", histories[0].display());
         }
         let mut codes = Vec::new();
-        for (snapshot, file) in &pairs {
+        for (snapshot, file) in &checks {
             let origin = FindingsOrigin::SavedHistory;
-            let work = |reporter: &mut Reporter| check(file, reporter);
-            codes.push(self.options.run_and_compare(snapshot, origin, reporter, work)?);
+            let check_file = |reporter: &mut Reporter| check(file, reporter);
+            codes.push(self.options.run_and_compare(snapshot, origin, reporter, check_file)?);
         }
         if codes.contains(&WRONG_USAGE) {
             return Ok(WRONG_USAGE);
         }
+        // If only directories were given, look for leftovers. Snapshots named after a seed belong to runs instead.
         if !histories.iter().any(|path| is_history(path)) {
-            let used: BTreeSet<_> = pairs.into_iter().map(|(snapshot, _)| snapshot).collect();
+            let used: BTreeSet<_> = checks.into_iter().map(|(snapshot, _)| snapshot).collect();
             let is_unused = |file: &Path| seed_of(file).is_none() && !used.contains(file);
-            let outermost = dirs
-                .iter()
-                .filter(|dir| !dir.ancestors().skip(1).any(|parent| dirs.contains(parent)));
+            let outermost = snapshot_dirs.iter().filter(|dir| {
+                !dir.ancestors().skip(1).any(|parent| snapshot_dirs.contains(parent))
+            });
             let leftovers: Vec<_> =
                 outermost.map(|dir| self.leftovers(dir, is_unused)).flatten_ok().try_collect()?;
             for (file, message) in leftovers {
@@ -102,12 +103,12 @@ impl SnapshotDirectory<'_> {
     /// written for all of `histories/`, and only `histories/etcd` is checked now, it is `DIR/etcd`.
     fn snapshot_directory(self, root: &Path, snapshots: &[PathBuf]) -> PathBuf {
         let absolute = Path::new(".").join(root).canonicalize().unwrap_or_default();
-        let names: Vec<_> = absolute.iter().skip(1).collect();
+        let parts: Vec<_> = absolute.iter().skip(1).collect();
         // For the root `/a/b`, the candidates are `DIR/a/b` and `DIR/b`. But if `/a/b` has a subdirectory `b`, then
         // `DIR/b` holds that subdirectory's snapshots, so skip it.
-        let starts = (0..names.len()).filter(|start| !root.join(names[*start]).exists());
+        let suffix_starts = (0..parts.len()).filter(|start| !root.join(parts[*start]).exists());
         let mut candidates =
-            starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
+            suffix_starts.map(|start| self.path.join(PathBuf::from_iter(&parts[start..])));
         let existing =
             candidates.clone().find(|dir| snapshots.iter().any(|name| dir.join(name).is_file()));
         // If `root` is new, it has no snapshots yet. Put them beside those of the directories next to `root`.

@@ -12,7 +12,7 @@ use itertools::Itertools as _;
 use plan::suite::variables::VariableValues;
 use plan::suite::{Load, Suite, Timeouts, validate};
 use results::sweep::Expected;
-use results::sweep::dynamo::{Experiment, Keyspace, Setup};
+use results::sweep::dynamo::{Experiment, Keyspace, Setup}; // A `Setup` holds the conditions of all experiments.
 use serde_json::{Value, json};
 use serde_yaml::with::singleton_map_recursive;
 use workloads::WorkloadSpec;
@@ -23,16 +23,16 @@ use crate::grid::heading;
 use crate::prediction::Prediction;
 use crate::{Fault, FaultSelection, Grid};
 
-/// The freshness experiment lasts this many times as long as a fault. Heavier servers get the second factor.
+/// The freshness experiment lasts this many times as long as a fault, on a target that is fast and needs little CPU.
 const FRESHNESS_FACTOR: u32 = 8;
-const EXTERNAL_FRESHNESS_FACTOR: u32 = 5;
+const EXTERNAL_FRESHNESS_FACTOR: u32 = 5; // The same for all other targets.
 /// Operations per second on one shopping cart, which is one key of the `set` workload.
 const CART_RATE: u32 = 10;
 /// Linearizability is not checked, because last-write-wins violates it at any R and W.
 const REGISTER_CHECKERS: [&str; 3] = ["stale-reads", "lost-writes", "convergence"];
 /// How long external servers work before measurements count, so that their JIT compilers have warmed up.
 const EXTERNAL_WARM_UP: Duration = Duration::from_secs(8);
-const QUIESCE: Duration = Duration::from_secs(30);
+const CONVERGENCE_WAIT_MIN: Duration = Duration::from_secs(30);
 
 /// A row of the grid: the settings of R and W that run together on one cluster.
 struct Row {
@@ -46,7 +46,7 @@ impl Experiments<'_> {
         let mut grid = Grid { detection_timeout, ..Grid::default() };
         let mut clusters: Vec<(String, Suite)> = Vec::new();
         for row in self.rows(&setup.keyspaces) {
-            let setting = row.keyspaces[0];
+            let setting = row.keyspaces[0]; // If R and W are suite variables, all keyspaces of a row share them.
             let suite = self.base_suite(setting)?;
             if self.quorum_control == QuorumControl::Variables {
                 // If two settings give the same cluster, the suite ignores `r` or `w`, so the rows cannot differ.
@@ -62,17 +62,17 @@ impl Experiments<'_> {
             }
             for (name, column) in self.columns(setting, setup)? {
                 let fault = column.preset.expect("the column is ready-made");
-                let about = column.about.clone();
+                let description = column.about.clone();
                 let mut suite = self.build_suite(suite.clone(), &row, column, setup)?;
-                suite.suite = grid.next_cell_name(&row.name, &name);
+                suite.suite = grid.next_cell_name(&row.name, &name); // The field holds the suite's name.
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
-                let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
+                let cell = grid.push(&heading(&row.name, ""), &heading(&name, &description), suite);
                 if !self.is_lightweight() {
-                    // Measuring starts after `cell.warm_up`. Before a fault, half of the phase serves as a baseline.
+                    // Measuring starts after `cell.warm_up`. With a fault, the warm-up's second half is the baseline.
                     cell.warm_up =
                         cell.suite.phases.warm_up / if fault == Fault::None { 1 } else { 2 };
                 }
-                // `crate::theory` derives the expected verdicts from `cell.preset`. Other cells must list their own.
+                // `crate::theory` derives the expected verdicts from `cell.preset`. If it cannot, list them here.
                 if self.uses_store_keyspaces() && setup.datacentres.is_empty() {
                     cell.preset = Some(fault);
                 } else {
@@ -88,7 +88,7 @@ impl Experiments<'_> {
         let name = |it: &Keyspace| {
             let experiment = match it.experiment {
                 Experiment::Freshness => "freshness",
-                Experiment::Availability => it.quorum(),
+                Experiment::Availability => it.quorum(), // The kind of quorum, such as "strict" or "sloppy".
                 _ => "carts",
             };
             if self.quorum_control == QuorumControl::Variables {
@@ -190,7 +190,7 @@ impl Experiments<'_> {
         suite.phases.faults = column.phases.faults;
         // Replicas cannot be seen to converge while clients write.
         suite.phases.recovery = Duration::ZERO;
-        suite.phases.quiesce = suite.phases.quiesce.max(QUIESCE);
+        suite.phases.quiesce = suite.phases.quiesce.max(CONVERGENCE_WAIT_MIN);
         Ok(Suite {
             faults: column.faults,
             swarm: false,

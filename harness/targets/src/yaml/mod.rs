@@ -1,5 +1,5 @@
 //! Runs a *target* (a system under test) from a YAML `Description` of its commands, files, health checks and client.
-//! The key `like` names a built-in target (`ReadyMadeTarget`), the *base*, from which the description inherits. A
+//! The key `like` names a built-in target (`BuiltInTarget`), the *base*, from which the description inherits. A
 //! *role* is a named group of nodes, such as routers or shards, that overrides parts of the description.
 
 pub mod clients;
@@ -72,7 +72,7 @@ impl YamlTarget {
         }
         // `promote` is the command that makes a replica the primary. With it, the harness performs failovers itself.
         if !description.promote.is_empty() {
-            let mut own_roles = overrides.roles.iter().filter(|role| role.like.is_none());
+            let mut own_roles = overrides.roles.iter().filter(|role| role.like.is_none()); // They have no base.
             if overrides.membership.is_some() || own_roles.any(|role| role.membership.is_some()) {
                 return invalid(
                     "`membership` cannot be combined with `promote`: a failover counts on a majority of fixed members",
@@ -86,13 +86,14 @@ impl YamlTarget {
         operations::validate(&description.operations)?;
         validate_replicas(&description, &client)?;
         for role in &mut description.roles {
-            // A role that gets no faults, such as a support service, defaults to one node with the role's name.
+            // Only `Tested` roles get faults. Any other, such as a support service, defaults to one node of its name.
             if role.nodes.is_empty() && role.kind() != NodeKind::Tested {
                 role.nodes.push(role.name.clone());
             }
         }
         let role_descriptions = ready_made::describe_roles(&description, &role_bases);
         let tested_role = description.roles.iter().position(|role| role.kind() == NodeKind::Tested);
+        // Prefer a name made of the roles' bases, then the base or program, then the first tested role's program.
         let name = name.or(tested_role.and_then(|index| server_name(&role_descriptions[index])));
         let name = ready_made::cluster_name(&description).or(name.cloned()).unwrap_or_default();
         let (compose, base) = (overrides.compose.clone(), base.copied());
@@ -100,15 +101,15 @@ impl YamlTarget {
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
-        let reports_log_position = self.client.can_query_role();
+        let reports_log_position = self.client.can_query_role(); // The reply includes the node's log position.
         let has_program = self.node_descriptions().iter().any(|node| node.program.is_some());
         let capabilities = [
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
-            (Capability::Digests, reports_log_position),
+            (Capability::Digests, reports_log_position), // The position serves as a hash of the node's data.
             // Writes are logged before they are acknowledged, so equal log positions show that replication is done.
             (Capability::BackgroundWork, reports_log_position),
-            (Capability::Upgrade, has_program),
+            (Capability::Upgrade, has_program), // An upgrade replaces `program` with another build.
         ];
         capabilities.into_iter().filter_map(|(name, is_met)| is_met.then_some(name)).collect()
     }

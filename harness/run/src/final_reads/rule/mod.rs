@@ -1,8 +1,9 @@
 //! Decides which *final reads* to send after all faults and clients have stopped, and when to stop reading. The
-//! decision is a pure function of the plan and the history. A *note* is a history entry that the harness writes.
+//! decision, called the *rule*, is a pure function of the plan and the history. A *note* is a history entry that the
+//! harness writes, of a type from `checker::notes`. For example, `Quiesce` says whether the replicas have converged.
 //!
 //! Checkers say which data the reads must return, and by what deadline. A *round* sends one workload's reads to each
-//! node. A *stage* repeats rounds of one kind until they return that data or the deadline passes. The stages are:
+//! node. A *stage* repeats rounds of one kind until the required data arrives or the deadline passes. In order:
 //!
 //! 1. *Local* reads return a node's own copy. Some targets need the node in *isolation* (partitioned) for that.
 //! 2. The *comparison* checks that the nodes give equal replies. After it, the rule records whether they converged.
@@ -56,8 +57,8 @@ pub struct FinalReadRule<'p> {
     pub(super) workloads: Vec<CheckedWorkload>,
     /// How the target serves local reads in isolation, or `None` if they need no isolation.
     isolated_reads: Option<IsolatedRead>,
-    has_repair: bool,
-    /// Whether to drain queues and logs. It is false if the server will be crashed again and must keep its messages.
+    has_repair: bool, // Whether the target has a command that repairs replicas (anti-entropy).
+    /// Whether to drain queues and logs. It is false if the messages must remain for the check of a later crash.
     pub should_drain: bool,
 }
 
@@ -96,7 +97,7 @@ pub struct RoundRequest {
     /// The nodes that are no longer asked because they stayed silent, each with the error to record for its reads.
     pub(crate) skipped_nodes: BTreeMap<String, String>,
     /// Some nodes may lag, or are never used by clients, so a stale reply from them is no violation. Their ordinary
-    /// reads are recorded as local reads. This maps each such node to a marker for the `version` field of those events.
+    /// reads are recorded as local reads. This maps each such node to a label, which its reads record as `version`.
     pub(crate) replica_read_markers: BTreeMap<String, &'static str>,
 }
 

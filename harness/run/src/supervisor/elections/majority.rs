@@ -18,14 +18,15 @@ pub(super) fn connected_majority(
     if !scheduler.current_acts().all(is_clean_outage) {
         return None;
     }
-    let members: Vec<_> = cluster.probes().into_keys().collect();
+    let nodes: Vec<_> = cluster.probes().into_keys().collect();
     let faulted_nodes = scheduler.reserved_nodes(); // For example, killed or paused nodes.
-    let mut running = members.clone();
+    let mut running = nodes.clone();
     running.retain(|node| cluster.is_running(node) && !faulted_nodes.contains(node));
-    let (voters, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| group.contains(it));
+    let (voters, others): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|it| group.contains(it));
     let links = &*cluster.links();
     let mut side = majority_side(&voters, &running, |from, to| links.connects(from, to))?;
     // An election may depend on nodes outside the group, such as a lock service, so all of those must be reachable.
+    // No node of the majority may still be starting up after a fault.
     let can_elect = others.iter().all(|node| side.contains(node))
         && scheduler.restarting_nodes().all(|node| !side.contains(&node));
     side.retain(|node| group.contains(node));
@@ -34,7 +35,9 @@ pub(super) fn connected_majority(
 
 /// Whether `act` (one injection of a fault) only stops nodes, or splits the network into fully separate sides.
 fn is_clean_outage(act: &Act) -> bool {
-    let stops_nodes = act.has_tag(FaultTag::SharesNodes); // Kills, pauses and power losses have this tag.
+    // Two tags with other purposes identify these faults. Only kills, pauses and power losses have `SharesNodes`.
+    // A partition of single ports leaves the other ports connected, and has `NeedsNamespaces`.
+    let stops_nodes = act.has_tag(FaultTag::SharesNodes);
     let blocks_only_some_ports = act.has_tag(FaultTag::NeedsNamespaces);
     stops_nodes || (act.sides().is_some() && !blocks_only_some_ports)
 }
@@ -59,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neither_a_half_nor_a_bridged_side_has_to_elect() {
+    fn no_election_is_expected_of_half_the_nodes_or_of_overlapping_sides() {
         let nodes = |names: &str| names.chars().map(String::from).collect::<Vec<_>>();
         for (voters, running, blocked, expected) in [
             ("abc", "abc", "", Some("abc")),

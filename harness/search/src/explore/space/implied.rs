@@ -18,8 +18,8 @@ use super::faults::{self, FaultCandidate};
 use super::{Choices, SearchSpace, clients, parse_entry};
 
 /// Returns the faults that `suite`, a generated variant of `original`, may use: those of `original`, and the target's
-/// admin commands. `choices`, the source of named random choices, may replace a fault by one that it implies. The
-/// implied fault is never added next to it, because both together could take down too many nodes.
+/// admin commands. A random draw from `choices`, which records each draw under a name, may replace a fault by one that
+/// it implies. The implied fault is never added next to it, because both together could take down too many nodes.
 pub(super) fn draw_candidates(
     space: &SearchSpace,
     original: &Suite,
@@ -29,7 +29,8 @@ pub(super) fn draw_candidates(
     let mut candidates = faults::from_suite(original);
     let is_leaderless = clients::is_leaderless(suite);
     for FaultCandidate { spec, .. } in candidates.iter_mut().filter(|_| is_leaderless) {
-        // A one-time fault that starts after the variant's fault phase would leave the run idle, so move it earlier.
+        // A one-time fault that starts after the variant's fault phase would leave the run idle, so move it to a fifth
+        // of that phase. This applies only to targets that report neither a leader nor the placement of keys.
         let timing = spec.timing();
         if timing.every.is_none() && timing.at > Some(suite.phases.faults) {
             spec.set_timing(faults::once(suite.phases.faults / 5, timing.lasting));
@@ -39,11 +40,11 @@ pub(super) fn draw_candidates(
     for (index, candidate) in numbered.filter(|(_, it)| it.spec.targets_random_nodes()) {
         let suite_with_only_this =
             Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
-        let mut implied = faults::catalogue(); // Starts as all presets of all faults.
+        let mut implied = faults::catalogue(); // Starts as every fault with each of its predefined settings.
         implied.retain(|other| {
             other.spec.kind() != candidate.spec.kind()
                 && other.spec.timing().every.is_some()
-                && !space.lacks_fuse_for(suite, &other.spec)
+                && !space.lacks_fuse_for(suite, &other.spec) // Disk faults may need a FUSE file system.
                 && is_implied(&other.spec, &suite_with_only_this)
                 && faults::can_add(suite, &other.spec)
         });
@@ -79,7 +80,7 @@ pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String>
         let kinds = implying_kinds(part);
         let at_once = blast_radius(part);
         let implies_part = |existing: &&FaultSpec| {
-            // The existing fault must hit at least as many nodes, because a larger crash can lose more replicas.
+            // The existing fault must hit as many nodes or more (`as u8` ranks that), as larger crashes lose more data.
             kinds.contains(&existing.kind())
                 && (existing.kind() == "partition" || blast_radius(existing) as u8 >= at_once as u8)
         };
@@ -101,7 +102,7 @@ fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
         return vec!["power-loss"];
     }
     match fault.kind() {
-        "hold" | "impair" => vec!["partition"],
+        "hold" | "impair" => vec!["partition"], // These delay packets, or lose and corrupt some of them.
         "pause" => vec!["partition", "pause"],
         "kill" | "crash-point" => vec!["kill", "power-loss"],
         "restart" => vec!["kill", "power-loss", "restart"],

@@ -1,5 +1,6 @@
 //! `schism sweep`: runs a grid of configurations and faults, and writes an HTML report that compares the
 //! configurations. A *cell* is one configuration under one fault. A *gap* is a reason why a run's verdict is unknown.
+//! A `Table` lists configurations and faults, and can be saved as a YAML *table file*. A `Grid` holds its cells.
 
 mod dynamo;
 
@@ -50,7 +51,7 @@ unknown, a cell fails even without its fault, or the time limit was reached, 254
 #[command(mut_arg("seeds", |arg| arg.default_value("3")))]
 #[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
 pub(crate) struct SweepArguments {
-    /// A suite, or a table of configurations and faults; if omitted, the options below are combined
+    /// A suite, or a table file as --print writes it; if omitted, every combination of --n, --r, --w, etc. runs
     #[arg(conflicts_with = "Axes")]
     file: Option<PathBuf>,
     /// Values for a variable of the suite, such as r=1,2,3; repeat it to run every combination
@@ -59,7 +60,7 @@ pub(crate) struct SweepArguments {
     /// Faults, separated by commas [default: the file's, else partition,delay,kill,pause]
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     fault: Vec<Fault>,
-    /// Duration of each fault, and the minimum time to measure before it [default: 2.5s; for external targets 6s]
+    /// Duration of each fault, and minimum fault-free time measured before it [default: 2.5s; external targets: 6s]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     lasting: Option<Duration>,
     /// Print the configurations as a table file, and run nothing. Pass --fault and --lasting when you run that file
