@@ -1,5 +1,6 @@
 //! Graceful restarts, for the `restart` fault: sends the stop signal, and starts the node again when it has exited,
 //! optionally with another binary. A shutdown can take minutes, so it is polled while faults on other nodes go on.
+//! A node's `runner` executes each `MachineRequest` (an operation on its process) locally or on its remote host.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -19,15 +20,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A restart whose node is shutting down.
 pub(super) struct PendingRestart {
-    /// The number of the fault that restarts the node.
-    fault: u64,
+    /// Identifies the fault that restarts the node.
+    fault_id: u64,
     began: Instant,
     /// The length of the node's log when the shutdown began. The lines after that belong to the shutdown.
     log_length: u64,
     program: Option<String>,
 }
 
-/// The result of a shutdown.
+/// The result of a shutdown. `exit` says how the process ended.
 pub struct Shutdown {
     pub exit: ExitEvidence,
     /// The timeout, if the node exceeded it and was killed.
@@ -38,7 +39,7 @@ impl Cluster {
     /// Begins to restart the node, with `program` or else its original binary. Returns false if the node is down.
     pub async fn begin_restart(
         &mut self,
-        fault: u64,
+        fault_id: u64,
         name: &str,
         program: Option<String>,
     ) -> Result<bool> {
@@ -51,16 +52,17 @@ impl Cluster {
         let log_length = node.log_length();
         node.runner.request::<()>(MachineRequest::BeginShutdown)?;
         node.is_started = false;
+        // Tell the node's `probe`, the client for status queries, that the server is shutting down.
         node.probe.is_stopping.store(true, Ordering::Relaxed);
         node.pending_restart =
-            Some(PendingRestart { fault, began: Instant::now(), log_length, program });
+            Some(PendingRestart { fault_id, began: Instant::now(), log_length, program });
         self.advance_restart(name, QUICK_SHUTDOWN).await.map(|()| true)
     }
 
-    /// Advances the restart of `fault`. Returns the result of the shutdown once the node has been started again.
-    pub async fn poll_restart(&mut self, fault: u64, name: &str) -> Result<Option<Shutdown>> {
+    /// Advances the restart by the fault `fault_id`. Returns the shutdown's result once the node has started again.
+    pub async fn poll_restart(&mut self, fault_id: u64, name: &str) -> Result<Option<Shutdown>> {
         self.advance_restart(name, Duration::ZERO).await?;
-        Ok(self.node(name)?.shutdowns.remove(&fault))
+        Ok(self.node(name)?.shutdowns.remove(&fault_id))
     }
 
     /// Completes any pending restarts of these nodes.
@@ -71,11 +73,11 @@ impl Cluster {
         Ok(())
     }
 
-    /// Starts a stopping node again once it has exited. Returns early if the shutdown has lasted longer than `wait`.
-    async fn advance_restart(&mut self, name: &str, wait: Duration) -> Result<()> {
+    /// Starts a stopping node again once it has exited. Returns early if the shutdown has lasted `wait_max`.
+    async fn advance_restart(&mut self, name: &str, wait_max: Duration) -> Result<()> {
         let stops_by_sigkill = self.local_instance(name).is_ok_and(|local| local.stops_by_kill());
         let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
-        let Some(PendingRestart { fault, began, log_length, .. }) = node.pending_restart else {
+        let Some(PendingRestart { fault_id, began, log_length, .. }) = node.pending_restart else {
             return Ok(());
         };
         let timeout = node.launch.stop_timeout.unwrap_or(DEFAULT_STOP_TIMEOUT);
@@ -86,16 +88,17 @@ impl Cluster {
                 let StopResult { was_running, exit } =
                     node.runner.control(ProcessCommand::Kill).await?;
                 break Shutdown { exit, killed_after: was_running.then_some(timeout) };
-            } else if began.elapsed() >= wait {
+            } else if began.elapsed() >= wait_max {
                 return Ok(());
             }
             sleep(POLL_INTERVAL).await;
         };
         node.record_exit(shutdown.exit);
         if shutdown.killed_after.is_none() && !stops_by_sigkill {
-            node.check_shutdown(shutdown.exit, log_length, ShutdownScope::Alone)?; // Reports an unclean exit.
+            // Report an unclean exit. `Alone` says that no other node stopped with this one, which could excuse errors.
+            node.check_shutdown(shutdown.exit, log_length, ShutdownScope::Alone)?;
         }
-        node.shutdowns.insert(fault, shutdown);
+        node.shutdowns.insert(fault_id, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);
         let program = node.pending_restart.take().and_then(|restart| restart.program);
         let plan = self.plan.clone();

@@ -1,5 +1,6 @@
 //! Runs the phases of a test run in order, and completes its history at the end, even after an error or an interrupt.
 //! Besides client operations, a history has *notes* (the harness's observations) and *gaps* (what it could not check).
+//! The cluster is *quiescent* when it has settled after the clients stopped: its nodes are ready and replicas agree.
 
 use anyhow::Result;
 use checker::Reason;
@@ -56,7 +57,7 @@ impl<'r> Conductor<'r> {
         for subject in containers.not_checked.iter().chain(limitations) {
             recorder.record_unchecked(subject)?;
         }
-        // Record which nodes no client talks to by design, so that the report does not warn that they were idle.
+        // Record the *backends*, which by design get no client requests, so that the report does not call them idle.
         idle_replicas::record_backends(supervisor)?;
         // Some clients share one external process, which stays alive while this guard is held.
         let client_process = clients.keep_process_alive();
@@ -64,7 +65,8 @@ impl<'r> Conductor<'r> {
         supervisor.discover_primaries().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
-        // Run the workloads and faults. The returned timer limits all later waits for the cluster to recover.
+        // Run the workloads and faults. `timer` limits all later waits for the cluster to recover, and `generators`
+        // supply each workload's operations for the later tests of whether nodes respond.
         let (generators, mut timer) = run_timeline(supervisor, machine_load, leaders).await?;
         // Restart the shared client process, so that a timed-out request cannot take effect during the final reads.
         drop(client_process);
@@ -78,7 +80,8 @@ impl<'r> Conductor<'r> {
         if !containers.has_workload_exited(supervisor) {
             await_responsive_nodes(supervisor, &mut timer, &generators).await?;
         }
-        let mut target_state = await_quiescence(supervisor, &mut timer).await?;
+        // This says how far the cluster has settled, for example whether its replicas are known to be equal.
+        let mut settled_state = await_quiescence(supervisor, &mut timer).await?;
 
         // Wait for containers that generate their own load, because they may end with a check.
         containers.await_self_driven(supervisor).await?;
@@ -87,10 +90,10 @@ impl<'r> Conductor<'r> {
         containers.record_gaps(supervisor)?;
         // A read attempt returns `None` if it had to restart a node. We then wait for quiescence again, and retry.
         let is_quiescent = loop {
-            let Some(state) = target_state else { break false }; // The target's repair command failed.
+            let Some(state) = settled_state else { break false }; // The target's repair command failed.
             match read_final_state(supervisor, &mut timer, state).await? {
                 Some(is_quiescent) => break is_quiescent,
-                None => target_state = await_quiescence(supervisor, &mut timer).await?,
+                None => settled_state = await_quiescence(supervisor, &mut timer).await?,
             }
         };
 

@@ -1,5 +1,6 @@
 //! Requests one membership change (such as a node joining or leaving), and polls the members until it is complete. A
 //! *view* is the member list as one node sees it. Most databases number their views with an increasing *epoch*.
+//! The *latest* view is the one with the highest epoch, or the most common one if the database has no epochs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -38,7 +39,8 @@ impl ChangeMonitor {
         // Ask the members in turn, because a paused or partitioned member cannot reach consensus.
         for (name, node) in self.nodes.iter().cycle() {
             let should_give_up = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
-            let reply = members::query_views_during(&self.nodes, Some(self.change.node())).await;
+            let changing_node = self.change.node();
+            let reply = members::query_views_during(&self.nodes, Some(changing_node)).await;
             let wait_reason = match reply {
                 Err(error) => format!("{error:#}"),
                 Ok(views) if self.change.has_begun_in(&views.latest) => {
@@ -48,10 +50,10 @@ impl ChangeMonitor {
                         Err(wait_reason) => wait_reason,
                     }
                 }
-                // Ask only members. Without epochs, also skip the joining or leaving node, whose view is not trusted.
+                // Send the request only to members. Without epochs, also skip the joining or leaving node, because it
+                // may have formed a cluster of its own.
                 Ok(MembershipViews { latest, .. })
-                    if !latest.has_member(name)
-                        || latest.lacks_epoch && name == self.change.node() =>
+                    if !latest.has_member(name) || latest.lacks_epoch && name == changing_node =>
                 {
                     self.wait_reason.borrow().clone()
                 }

@@ -2,13 +2,15 @@
 //!
 //! The harness then sends ordinary reads. These can show a lost write, but not that replicas agree (*convergence*). If
 //! the suite asks for that check, the verdict is Unknown; otherwise the report lists it as not checked. Both cases are
-//! recorded in a `Limits` *note*: a history event that says what the run could not check.
+//! recorded in a `Limits` *note*: a history event that says what the run could not check. Its field `no_local_reads`
+//! names the affected *keyspace* (the keys of one workload). A `Gap` is one unchecked thing in such a note. A gap with
+//! a `Reason` makes the verdict Unknown, while one made by `Gap::scope` is only listed.
 
 use checker::notes::Limits;
 use checker::{Budget, Finding, Gap, History, Property, Reason, ReplicaReads};
 use plan::Plan;
 
-/// The prefix of the error with which a client declines an operation. Code 10 means "not supported" in its protocol.
+/// The prefix of the error with which a client declines an operation: Maelstrom's code for "not supported".
 pub(crate) const NOT_SUPPORTED: &str = "error 10:";
 /// The prefix of the error of a node that is not a replica of the key.
 pub(crate) const NOT_A_REPLICA: &str = "NOTREPLICA";
@@ -56,7 +58,7 @@ pub(crate) fn unsupported_keyspaces(history: &History) -> Vec<String> {
 }
 
 /// Returns an Unknown finding for each workload that lacks local reads but needs them. It needs them if the suite
-/// requires the convergence check, or if all its checkers either use local reads or merely count successes.
+/// requires the convergence check, or if each checker uses local reads or only counts successes (`checks_activity`).
 pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Finding> {
     let checks_only_convergence = |keyspace: &str| {
         let mut workloads = plan.suite.workloads.iter().map(|config| &config.workload);

@@ -1,7 +1,8 @@
 //! Keeps faults from destroying every copy of a write, which no store could survive.
 //!
-//! After a disk loss, a membership change or a reconfiguration, nodes must *catch up*: fetch the data that they lack.
-//! The next such fault is delayed until they have. A planned fault's *act* says what it does, and to which nodes.
+//! Some faults *move keys*: a disk loss, a membership change, or a reconfiguration of which nodes store a key. Nodes
+//! must then *catch up*: fetch the data that they lack. The next such fault is delayed until they have. A fault's *act*
+//! says what it does, and to which nodes. The *current* acts are those of faults that are active or still recovering.
 
 use std::time::Duration;
 

@@ -15,6 +15,7 @@ use crate::explore::fingerprint_target;
 
 /// Renames the faults in a state of format 1 or 2, and in `base`, the saved state from which that search started.
 pub(crate) fn migrate(state: &mut Value) -> Result<()> {
+    // `space` holds the faults and suites from which the search draws its runs.
     rename_value(state.pointer_mut("/space/faults"), RENAMED_FAULTS);
     let suites = state.pointer_mut("/space/suites").and_then(Value::as_array_mut);
     for suite in suites.into_iter().flatten() {
@@ -22,7 +23,7 @@ pub(crate) fn migrate(state: &mut Value) -> Result<()> {
         plan::migration::migrate_suite(&mut document);
         *suite = serde_json::to_value(document)?;
     }
-    // The saved choices (*recipes*) of earlier runs also name faults. They are grouped by coverage point (*mark*).
+    // Each coverage point (*mark*) has a list of JSON objects (*recipes*): earlier runs' choices, which name faults.
     let marks = state.pointer_mut("/corpus/marks").and_then(Value::as_object_mut);
     for mark in marks.into_iter().flat_map(|map| map.values_mut()) {
         for option in objects(mark.get_mut("recipes")).flat_map(|recipe| recipe.values_mut()) {
@@ -53,9 +54,10 @@ fn recompute_symptoms(bug: &mut Bug, run_path: &Path) {
         let (key, operations) = (None, Vec::new());
         Anomaly::named(bug.anomaly.clone(), key, operations, bug.because.clone())
     });
-    let findings = [Finding::new(&bug.checker, "").with_anomalies(vec![anomaly])];
+    let findings = [Finding::new(&bug.checker, /* summary */ "").with_anomalies(vec![anomaly])];
     let symptoms = Symptom::all(&findings, history.as_ref(), /* known failures */ None);
     bug.first_run = BugSymptom::all(&target_name.unwrap_or_default(), &symptoms, &findings);
+    // `bug.symptoms` maps fingerprints to names. Move the first symptom's name to its new fingerprint.
     let name = bug.symptoms.remove(&bug.fingerprint).unwrap_or_default();
     bug.fingerprint.clone_from(&bug.first_run[0].fingerprint);
     bug.symptoms.insert(bug.fingerprint.clone(), name);

@@ -2,6 +2,7 @@
 //!
 //! A *cell* is one configuration under one kind of fault. It predicts which properties hold and which are violated, and
 //! runs with new seeds until that is confirmed or refuted. This reveals both missed violations and false alarms.
+//! A `CellTally` collects the results of one cell's runs. `SeedSearch` holds the seeds, time limit and executor.
 
 mod text;
 
@@ -18,6 +19,7 @@ use super::{CellTally, Grid};
 
 /// The YAML of the grid that is used if the user names none.
 pub const DEFAULT_TABLE: &str = include_str!("../../../../ci/suites/matrix.yaml");
+/// The keyspace filter for `CellTally::verdict` that selects the findings of every workload.
 const ALL_KEYSPACES: Option<&str> = None;
 
 /// Runs the cells of `grid` at `indexes`, and calls `print` with a line for each. Returns the results of

@@ -31,12 +31,13 @@ impl YamlTarget {
             let prefix = role.name.to_ascii_uppercase().replace('-', "_");
             let mut templates = self.role_descriptions[index].connection.clone();
             // A role that runs a built-in target (named by its key `like`) also exports its nodes' addresses.
+            // `prefix` goes in the middle of that name, so it may begin with a digit. The `_` lets the check allow it.
             if role.like.is_some() && is_env_name(&format!("_{prefix}")) {
                 templates.insert(format!("SCHISM_{prefix}_NODES"), "{{addresses}}".to_owned());
             }
-            let is_member = |node: &str| role.nodes.iter().any(|name| name == node);
+            let is_selected = |node: &str| role.nodes.iter().any(|name| name == node);
             let rendered =
-                self.render_for(&templates, variables, &is_member).map_err(|mut error| {
+                self.render_for(&templates, variables, &is_selected).map_err(|mut error| {
                     error.path.splice(1..1, ["roles".into(), index.into()]); // `target.roles[index].connection`
                     error
                 })?;
@@ -54,21 +55,22 @@ impl YamlTarget {
         Ok(env)
     }
 
-    /// Renders `templates` for the nodes that `is_member` selects, in their order in `variables`. `{{ip}}` and
+    /// Renders `templates` for the nodes that `is_selected` selects, in their order in `variables`. `{{ip}}` and
     /// `{{port}}` are those of the first node. The result is empty if no node is selected.
     fn render_for(
         &self,
         templates: &EnvVars,
         variables: &TemplateVariables,
-        is_member: &dyn Fn(&str) -> bool,
+        is_selected: &dyn Fn(&str) -> bool,
     ) -> ValidationResult<EnvVars> {
         if let Some(name) = templates.keys().find(|name| !is_env_name(name)) {
             let message = "must consist of letters, digits and `_`, and not begin with a digit";
             let path = yaml_path!["target", "connection", name.as_str()];
             return Err(ValidationError::at(path, message));
         }
+        // The candidates are the cluster's members and its *support nodes*: helper services and one-off jobs.
         let nodes = variables.members.iter().chain(&variables.support_nodes);
-        let nodes = nodes.filter(|member| is_member(&member.node)).collect_vec();
+        let nodes = nodes.filter(|member| is_selected(&member.node)).collect_vec();
         let Some(first) = nodes.first().filter(|_| !templates.is_empty()) else {
             return Ok(EnvVars::new());
         };
@@ -81,8 +83,8 @@ impl YamlTarget {
             members => Serde(&nodes),
         };
         let variables = TemplateVariables { node: first.node.clone(), ..variables.clone() };
-        let groups = self.node_groups(std::slice::from_ref(&first.node));
-        Templates::new(&groups, variables)
+        let role_groups = self.node_groups(std::slice::from_ref(&first.node));
+        Templates::new(&role_groups, variables)
             .with_variables(address_variables)
             .render_map("connection", templates)
     }

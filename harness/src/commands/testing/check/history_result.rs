@@ -1,5 +1,6 @@
 //! The result of `schism check` for one history, as text, JSON and a JUnit test case. A *finding* is one checker's
 //! result. A *gap* is something that it could not decide, which makes the verdict unknown unless `--waive` accepts it.
+//! A `Ruling` is a verdict with its gaps. `WaiverSyntax::Option` makes advice name `--waive`, not a suite's key.
 
 use std::path::Path;
 
@@ -72,7 +73,8 @@ impl HistoryResult<'_> {
     pub(super) fn text(&self) -> String {
         let path = one_line(&self.history.to_string_lossy(), MESSAGE_CHARS);
         let findings = results::findings_text(&self.findings, &self.faults, style());
-        let skipped = self.not_checked.iter().map(Gap::scope); // These do not affect the verdict.
+        // `Gap::scope` marks a check that nobody asked for. It is listed, but does not affect the verdict.
+        let skipped = self.not_checked.iter().map(Gap::scope);
         let ruling = Ruling::of(/* is_violated */ false, skipped, /* waivers */ &[]);
         let footer = gaps::text(&ruling, WaiverSyntax::Option, style());
         format!("{path}\n{findings}{}{footer}", if footer.is_empty() { "" } else { "\n" })
@@ -87,7 +89,7 @@ impl HistoryResult<'_> {
         text.trim_end().to_owned()
     }
 
-    /// Renders all gaps, waived or not. The main output of `--verify` and `--normalized` omits them.
+    /// Renders all gaps, waived or not, for `--verify` and `--normalized` (brief JSON), whose main output omits them.
     pub(super) fn gaps_text(&self) -> String {
         gaps::text(&Ruling::of_findings(&self.findings), WaiverSyntax::Option, style())
     }
@@ -107,7 +109,11 @@ impl HistoryResult<'_> {
             Some(symptoms) => case.explain_symptoms(&self.findings, symptoms),
             None => case.explain_findings(&self.findings),
         }
-        reporter.keep_for_snapshot(&self.findings, self.known.as_ref(), false); // Not cut short.
+        reporter.keep_for_snapshot(
+            &self.findings,
+            self.known.as_ref(),
+            /* is_incomplete */ false,
+        );
         case.scope.not_checked.extend(self.not_checked.iter().cloned());
         reporter.add(case);
     }

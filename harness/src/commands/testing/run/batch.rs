@@ -33,7 +33,7 @@ pub(super) struct BatchArguments {
     /// Stop at the first run that is invalid, or in which the harness fails
     #[arg(long)]
     fail_fast: bool,
-    /// Retry a run up to this many times if the test or the machine made its verdict unknown; it is listed as flaky
+    /// Retry an unknown run up to this many times if a fault missed or the machine was too busy; it is listed as flaky
     #[arg(long, value_name = "COUNT")]
     retries: Option<u8>,
     /// Which run directories to keep [default: failed]
@@ -57,6 +57,7 @@ pub(super) fn run(
     let selection = selection(options, batch_args, &suites)?;
     let directory = results_dir(&mut reporter.recorder, &options.runs).map_err(Failure::usage)?;
     suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
+    // The executor is *graceful*: it gives a cancelled run time to check the history recorded so far.
     let mut executor =
         batch_args.execution.graceful_executor(options.network_mode, options.checkers)?;
     executor.run_options.extend(options.record.then(|| "--record".to_owned()));
