@@ -109,11 +109,8 @@ impl HistoryResult<'_> {
             Some(symptoms) => case.explain_symptoms(&self.findings, symptoms),
             None => case.explain_findings(&self.findings),
         }
-        reporter.keep_for_snapshot(
-            &self.findings,
-            self.known.as_ref(),
-            /* is_incomplete */ false,
-        );
+        let is_incomplete = false;
+        reporter.keep_for_snapshot(&self.findings, self.known.as_ref(), is_incomplete);
         case.scope.not_checked.extend(self.not_checked.iter().cloned());
         reporter.add(case);
     }

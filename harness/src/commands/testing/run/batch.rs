@@ -57,7 +57,6 @@ pub(super) fn run(
     let selection = selection(options, batch_args, &suites)?;
     let directory = results_dir(&mut reporter.recorder, &options.runs).map_err(Failure::usage)?;
     suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
-    // The executor is *graceful*: it gives a cancelled run time to check the history recorded so far.
     let mut executor =
         batch_args.execution.graceful_executor(options.network_mode, options.checkers)?;
     executor.run_options.extend(options.record.then(|| "--record".to_owned()));
