@@ -72,26 +72,19 @@ impl Project {
                 "it waits for `{other}` to be healthy, which has no `healthcheck`"
             );
         }
-        let mut mounts = Vec::new();
-        for mount in &container.mounts {
-            mounts.push(self.place(mount, run)?);
-        }
-        let writable = |target: PathBuf, storage, content| Mount {
-            target,
-            storage,
-            subpath: PathBuf::new(),
-            content,
-            is_read_only: false,
-            remedy: None,
-        };
+        let mut mounts: Vec<Mount> =
+            container.mounts.iter().map(|it| self.place(it, run)).collect::<Result<_>>()?;
         if let Some(data) = data.filter(|data| {
             container.kind.is_node() && mounts.iter().all(|it| it.target != Path::new(data))
         }) {
-            mounts.push(writable(
-                data.into(),
-                disk(run, name).join(format!("volume{}", data.replace('/', "-"))),
-                Content::Data,
-            ));
+            mounts.push(Mount {
+                target: data.into(),
+                storage: disk(run, name).join(format!("volume{}", data.replace('/', "-"))),
+                subpath: PathBuf::new(),
+                content: Content::Data,
+                is_read_only: false,
+                remedy: None,
+            });
         }
         Ok(Service {
             kind: container.kind,
@@ -206,10 +199,6 @@ impl Container {
     }
 }
 
-pub(crate) fn home(run: &Path, container: &str) -> PathBuf {
-    run.join("nodes").join(container)
-}
-
 fn disk(run: &Path, node: &str) -> PathBuf {
-    disk_of(&home(run, node))
+    disk_of(&run.join("nodes").join(node))
 }

@@ -239,12 +239,8 @@ impl Project {
     pub(crate) fn hosts(&self, viewer: &Container) -> String {
         let mut lines = String::new();
         for container in &self.containers {
-            let mut names = Vec::new();
-            for (network, on_network) in &container.names {
-                if viewer.names.contains_key(network) {
-                    names.push(on_network.as_str());
-                }
-            }
+            let shared = container.names.iter().filter(|it| viewer.names.contains_key(it.0));
+            let names: Vec<&str> = shared.map(|it| it.1.as_str()).collect();
             if !names.is_empty() {
                 let _ = writeln!(lines, "{} {}", container.address, names.join(" "));
             }

@@ -242,12 +242,9 @@ impl Container {
 fn workloads(project: &Project) -> Vec<String> {
     let with_templates = services(project, &|it| it.kind != Kind::Job && it.has_templates());
     // Servers often share their image, and so its templates, with the workload.
-    let is_alone = |one: &Container| {
-        project
-            .containers
-            .iter()
-            .all(|it| it.name == one.name || it.kind == Kind::Job || it.image != one.image)
-    };
+    let not_jobs = || project.containers.iter().filter(|it| it.kind != Kind::Job);
+    let is_alone =
+        |one: &Container| not_jobs().all(|it| it.name == one.name || it.image != one.image);
     let is_single = |one: &Container| {
         project.containers.iter().filter(|it| stem(&it.name) == stem(&one.name)).count() == 1
     };

@@ -9,7 +9,6 @@ mod tests;
 mod type_check;
 mod volumes;
 
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -116,12 +115,10 @@ impl Importer<'_> {
         let container_name = keys["container_name"]
             .as_str()
             .map_or(format!("{project}-{service}-{number}"), str::to_owned);
-        let mut environment = BTreeMap::new();
-        for (name, value) in entries(&keys["environment"]) {
-            if let Some(value) = value.as_str() {
-                environment.insert(name.clone(), value.to_owned());
-            }
-        }
+        let environment = entries(&keys["environment"])
+            .into_iter()
+            .filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned())))
+            .collect();
         Ok(Container {
             kind: self.kind(service),
             image: keys["image"].as_str().map_or(format!("{project}-{service}"), str::to_owned),
@@ -205,9 +202,8 @@ impl Importer<'_> {
                 condition != Condition::Completed || self.kind(service) != Kind::Workload,
                 "its `depends_on` waits for the end of the workload `{service}`, but all services must start before the faults"
             );
-            for name in container_names(service, other) {
-                dependencies.push((name, condition));
-            }
+            dependencies
+                .extend(container_names(service, other).into_iter().map(|it| (it, condition)));
         }
         Ok(dependencies)
     }

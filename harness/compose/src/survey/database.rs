@@ -149,18 +149,8 @@ fn are_connected(
     let joins = |it: &Service<'_>| {
         it.container.image == one.container.image && it.mentions(one) && it.mentions(other)
     };
-    let is_clustered = |it: &Service<'_>| {
-        it.is_configured(&[
-            "cluster",
-            "replset",
-            "replica set",
-            "join",
-            "servers",
-            "routes",
-            "peers",
-        ])
-    };
-    pair.iter().any(|it| is_clustered(it))
+    let phrases = ["cluster", "replset", "replica set", "join", "servers", "routes", "peers"];
+    pair.iter().any(|it| it.is_configured(&phrases))
         && (one.mentions(other) || other.mentions(one) || all.iter().any(joins))
         || product.target == "minio"
             && one.container.command == other.container.command

@@ -159,7 +159,6 @@ impl<'a> Service<'a> {
             .find(|it| it.resolve(self.project).is_ok_and(|value| !value.is_empty()))
     }
 
-    /// Returns the value of [`Service::find_setting`].
     pub(super) fn find_value(&self, sources: &str) -> Option<String> {
         self.find_setting(sources)?.resolve(self.project).ok()
     }
