@@ -48,11 +48,8 @@ pub(super) fn changed_behind_link(
     start: SystemTime,
 ) -> Option<PathBuf> {
     walk(data, None).iter().find_map(|path| {
-        let target = path
-            .is_symlink()
-            .then(|| path.canonicalize())?
-            .ok()
-            .filter(|it| !it.starts_with(data))?;
+        let target = path.is_symlink().then(|| path.canonicalize())?.ok();
+        let target = target.filter(|it| !it.starts_with(data))?;
         changed_below(&target, runs, start)
     })
 }

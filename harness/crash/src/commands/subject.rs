@@ -242,11 +242,8 @@ impl Subject for CommandSubject {
         self.position =
             File::open(&check.acknowledged)?.take(check.position).read_to_end(&mut output)?;
         *self.shell.terminal.output() = output;
-        self.shell.timeout = self
-            .commands
-            .timeout
-            .unwrap_or(DEFAULT_TIMEOUT)
-            .min(check.timeout.unwrap_or(Duration::MAX));
+        let timeout = self.commands.timeout.unwrap_or(DEFAULT_TIMEOUT);
+        self.shell.timeout = timeout.min(check.timeout.unwrap_or(Duration::MAX));
         let Some(options) = &check.recorder else { return self.run_steps(check.steps) };
         self.mount(options.clone())?;
         let outcome = self.run_steps(check.steps)?;

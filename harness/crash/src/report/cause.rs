@@ -9,8 +9,7 @@ use results::printable::one_line;
 use sandbox::disk::recording::CallStack;
 use serde::Serialize;
 
-use crate::SavedCause;
-use crate::Symptom;
+use crate::{SavedCause, Symptom};
 
 const OTHER_SYMPTOMS_MAX: usize = 3;
 

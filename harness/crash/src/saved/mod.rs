@@ -121,15 +121,12 @@ impl SavedState {
         let mut scratch = Scratch::create(home.path())?;
         let own_path = std::mem::replace(&mut scratch.work, self.directory.with_file_name(WORK));
         let goes_on = || !monitor.is_stopped();
-        let mut worker =
-            Worker::start(&subject, &scratch, Storage::Memory, &goes_on).or_else(|error| {
-                scratch.work = own_path;
-                Worker::start(&subject, &scratch, Storage::Memory, &goes_on).inspect(|_| {
-                    monitor.print_note(&format!(
-                        "note: the data has another path than it had in the test: {error}"
-                    ));
-                })
-            })?;
+        let start = |scratch: &Scratch| Worker::start(&subject, scratch, Storage::Memory, &goes_on);
+        let mut worker = start(&scratch).or_else(|error| {
+            scratch.work = own_path;
+            let note = format!("note: the data has another path than it had in the test: {error}");
+            start(&scratch).inspect(|_| monitor.print_note(&note))
+        })?;
         let data = directory.join(DATA);
         self.copy(&data, &worker.state())
             .with_context(|| format!("failed to copy {}", data.display()))?;

@@ -268,11 +268,8 @@ impl Trial<'_> {
         state.files.write_to(&cause.directory.join(DATA))?;
         state.run.write_trace(&cause.directory.join("trace.txt"))?;
         cause.save()?;
-        SavedState::write(
-            &cause.directory,
-            self.subject,
-            self.search.options.fault == Fault::Corruption,
-        )?;
+        let is_corrupted = self.search.options.fault == Fault::Corruption;
+        SavedState::write(&cause.directory, self.subject, is_corrupted)?;
         worker.save_evidence(&cause.directory, &cause.repeat)?;
         Ok(results::artifact::seal(&cause.directory)?)
     }

@@ -24,7 +24,11 @@ pub(super) struct Crash<'a> {
     pub(super) state: CrashState,
 }
 
-impl Crash<'_> {
+impl<'a> Crash<'a> {
+    pub(super) fn new(run: &'a Run, point: &'a CrashPoint<'a>, losses: &'a [Loss]) -> Result<Self> {
+        Ok(Crash { run, point, losses, state: point.apply(losses)? })
+    }
+
     /// Describes the crash, which may have interrupted the recovery from a `first` one.
     pub(super) fn explain(&self, first: Option<&Crash<'_>>) -> Result<Cause> {
         let recording = self.point.recording;
@@ -169,6 +173,8 @@ impl Crash<'_> {
         let restart = first.and_then(|first| {
             (first.point.index..=end).find(|it| *it == end || !operations[*it].path().is_empty())
         });
+        let loss =
+            |index: usize| self.state.lost.get(&index).or_else(|| first?.state.lost.get(&index));
         let line = |index: usize| TraceLine {
             index,
             operation: operations[index].to_string(),
@@ -183,24 +189,15 @@ impl Crash<'_> {
                 .tail(OUTPUT_LINES_MAX)
                 .map(|it| one_line(it, 200))
                 .collect(),
-            fate: match self
-                .state
-                .lost
-                .get(&index)
-                .or(first.and_then(|it| it.state.lost.get(&index)))
-            {
+            fate: match loss(index) {
                 _ if index == end => Fate::Crash,
                 Some(LossKind::Whole) => Fate::Lost,
                 Some(_) => Fate::Torn,
                 None => Fate::Done,
             },
         };
-        shown
-            .iter()
-            .copied()
-            .filter(|it| *it == end || !operations[*it].path().is_empty())
-            .map(line)
-            .collect()
+        let is_listed = |it: &usize| *it == end || !operations[*it].path().is_empty();
+        shown.iter().copied().filter(is_listed).map(line).collect()
     }
 }
 

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
-use sandbox::disk::recording::{CrashPoint, CrashState, Loss, Operation};
+use sandbox::disk::recording::{CrashPoint, CrashState, Loss, Model, Operation};
 
 use super::budget::Stage;
 use super::causes::Candidate;
@@ -41,11 +41,8 @@ impl Trial<'_> {
         for point in schedule.points.iter().filter(|it| operations[it.index].is_fsync()) {
             // The last fsync of a kind may not recur in another run, so the first takes its place.
             fsyncs.entry(point.rank.saturating_sub(1)).or_default().push(point.index);
-            self.search.report().plan(
-                operations[point.index].shape().unwrap_or_default(),
-                1,
-                STATES,
-            );
+            let shape = operations[point.index].shape().unwrap_or_default();
+            self.search.report().plan(shape, 1, STATES);
         }
         let rest: Vec<usize> = fsyncs.split_off(&options.depth).into_values().flatten().collect();
         let required: Vec<usize> = fsyncs.into_values().flatten().collect();
@@ -143,11 +140,7 @@ impl Trial<'_> {
         else {
             return Ok(false);
         };
-        let point = CrashPoint::at(
-            &run.recording,
-            sandbox::disk::recording::Model::default(),
-            run.facts.restart,
-        )?;
+        let point = CrashPoint::at(&run.recording, Model::default(), run.facts.restart)?;
         let crash = Crash {
             run,
             point: &point,
@@ -161,12 +154,8 @@ impl Trial<'_> {
                 ..crash.explain(None)?
             },
         };
-        let failure = self.add_failure(
-            recorder,
-            Candidate { run, point: point.index, files: &point.cached },
-            cause,
-            symptom,
-        )?;
+        let state = Candidate { run, point: point.index, files: &point.cached };
+        let failure = self.add_failure(recorder, state, cause, symptom)?;
         Ok(!self.is_known(failure.cause))
     }
 }

@@ -28,7 +28,6 @@ pub(super) enum Origin<'a> {
     Recovery(&'a Crash<'a>),
 }
 
-/// Checks the states of one crash point.
 pub(super) struct PointChecker<'a, 't> {
     trial: &'a Trial<'t>,
     run: &'a Run,
@@ -59,8 +58,7 @@ impl<'a, 't> PointChecker<'a, 't> {
     }
 
     pub(super) fn check(&mut self, worker: &mut Worker<'_>, losses: &[Loss]) -> Result<()> {
-        let crash =
-            Crash { run: self.run, point: self.point, losses, state: self.point.apply(losses)? };
+        let crash = Crash::new(self.run, self.point, losses)?;
         let state = self.candidate(&crash.state.snapshot);
         let key = self.run.key(state.files, state.point);
         let seen = if let Some(seen) = self.trial.claim(key) {
@@ -127,15 +125,9 @@ impl<'a, 't> PointChecker<'a, 't> {
         }
         let known_part = self.find_known_part(worker, crash, &symptom)?;
         let losses = &known_part.unwrap_or_else(|| self.reduce(worker, crash, &symptom));
-        let crash =
-            Crash { run: self.run, point: self.point, losses, state: self.point.apply(losses)? };
-        let cause = self.explain(&crash)?;
-        let failure = self.trial.add_failure(
-            worker,
-            self.candidate(&crash.state.snapshot),
-            cause,
-            symptom,
-        )?;
+        let crash = Crash::new(self.run, self.point, losses)?;
+        let state = self.candidate(&crash.state.snapshot);
+        let failure = self.trial.add_failure(worker, state, self.explain(&crash)?, symptom)?;
         if failure.is_example {
             self.plan_follow_up(&crash, failure.cause)?;
         }
@@ -175,9 +167,7 @@ impl<'a, 't> PointChecker<'a, 't> {
     fn explain(&self, crash: &Crash<'_>) -> Result<Cause> {
         Ok(Cause {
             equivalent_title: crash.equivalent_title(),
-            before_first_acknowledgement: self
-                .run
-                .is_first_start(self.candidate(&crash.state.snapshot).point),
+            before_first_acknowledgement: self.run.is_first_start(self.point.index),
             ..crash.explain(self.first_crash())?
         })
     }
@@ -200,12 +190,7 @@ impl<'a, 't> PointChecker<'a, 't> {
         for losses in
             [Vec::new()].into_iter().chain(singles.take(REDUCTIONS_MAX).map(|it| vec![it]))
         {
-            let part = Crash {
-                run: self.run,
-                point: self.point,
-                losses: &losses,
-                state: self.point.apply(&losses)?,
-            };
+            let part = Crash::new(self.run, self.point, &losses)?;
             // A loss that takes others along may owe its failure to one of those.
             let is_minimal = part.state.lost.len() <= 1;
             if !is_minimal || self.explain(&part)?.matching(entries, symptom).is_empty() {
@@ -225,11 +210,7 @@ impl<'a, 't> PointChecker<'a, 't> {
     /// Checks the state with `losses`. An error here must not discard the failure; it recurs at the next state.
     fn fails_alike(&self, worker: &mut Worker<'_>, losses: &[Loss], symptom: &Symptom) -> bool {
         let Ok(state) = self.point.apply(losses) else { return false };
-        let check = self.run.check_at(
-            self.candidate(&state.snapshot).point,
-            Steps::All,
-            self.trial.quick_timeout,
-        );
+        let check = self.run.check_at(self.point.index, Steps::All, self.trial.quick_timeout);
         matches!(check_files(worker, &state.snapshot, check), Ok(Some(it)) if it.class() == symptom.class())
     }
 

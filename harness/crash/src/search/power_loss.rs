@@ -111,11 +111,7 @@ impl Enumeration<'_, '_> {
             states > budget.systematic_states
         });
         let depth = excess.map_or(usize::MAX, |it| it.rank);
-        self.check_points(depth, false)?;
-        self.check_points(
-            if self.trial.search.options.accepts_first_start { 1 } else { depth },
-            true,
-        )?;
+        self.check_deeper(depth)?;
         if self.trial.subject.commands().is_some() {
             self.recoveries.crash(&self.schedule, 2)?;
         }
@@ -134,8 +130,7 @@ impl Enumeration<'_, '_> {
     fn check_optional(&self) -> Result<()> {
         let (options, all) = (&self.trial.search.options, self.run.recording.operations.len());
         for depth in depths(options.depth.saturating_mul(4), all) {
-            self.check_points(depth, false)?;
-            self.check_points(if options.accepts_first_start { 1 } else { depth }, true)?;
+            self.check_deeper(depth)?;
             self.follow_up_causes()?;
         }
 
@@ -153,6 +148,12 @@ impl Enumeration<'_, '_> {
             }
         }
         Ok(())
+    }
+
+    fn check_deeper(&self, depth: usize) -> Result<()> {
+        self.check_points(depth, false)?;
+        let is_accepted = self.trial.search.options.accepts_first_start;
+        self.check_points(if is_accepted { 1 } else { depth }, true)
     }
 
     fn loses_nothing(&self) -> bool {
@@ -246,30 +247,26 @@ impl Enumeration<'_, '_> {
     fn check_points(&self, depth: usize, of_first_start: bool) -> Result<()> {
         let wanted =
             |it: &Point| it.rank < depth && self.run.is_first_start(it.index) == of_first_start;
-        self.sweep(
-            if of_first_start { "first start" } else { "points" },
-            &wanted,
-            &|worker, crash, point| {
-                if point.checked[usize::from(crash.model.posix)].load(Relaxed)
-                    == self.state_count(crash)
-                {
-                    return Ok(());
+        let phase = if of_first_start { "first start" } else { "points" };
+        self.sweep(phase, &wanted, &|worker, crash, point| {
+            if point.checked[usize::from(crash.model.posix)].load(Relaxed)
+                == self.state_count(crash)
+            {
+                return Ok(());
+            }
+            // The states of earlier passes are duplicates now, but their failures may explain the new ones.
+            let mut checker = PointChecker::new(self.trial, self.run, crash, Origin::Systematic);
+            for (index, losses) in
+                self.trial.loss_sets(crash, &self.schedule.classes, depth).enumerate()
+            {
+                if !self.trial.has_budget() {
+                    break;
                 }
-                // The states of earlier passes are duplicates now, but their failures may explain the new ones.
-                let mut checker =
-                    PointChecker::new(self.trial, self.run, crash, Origin::Systematic);
-                for (index, losses) in
-                    self.trial.loss_sets(crash, &self.schedule.classes, depth).enumerate()
-                {
-                    if !self.trial.has_budget() {
-                        break;
-                    }
-                    checker.check(worker, &losses)?;
-                    self.count(crash, point, index);
-                }
-                Ok(())
-            },
-        )
+                checker.check(worker, &losses)?;
+                self.count(crash, point, index);
+            }
+            Ok(())
+        })
     }
 
     fn check_random(&self, round: &str, wanted: &(dyn Fn(&Point) -> bool + Sync)) -> Result<()> {

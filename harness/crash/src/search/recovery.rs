@@ -38,6 +38,7 @@ impl Recoveries<'_, '_> {
         let points = schedule.points.iter().filter(|it| {
             run.facts.can_crash_recovery && it.rank < depth && !run.is_first_start(it.index)
         });
+        let steps = if run.facts.is_repeatable { Steps::RecoverAndWrite } else { Steps::Recover };
         "recoveries".clone_into(&mut trial.search.report().phase);
         for model in trial.models() {
             let mut cursor = CrashPoint::first(&run.recording, model);
@@ -49,10 +50,9 @@ impl Recoveries<'_, '_> {
                 let sets = self.choose(&point, is_kill, &schedule.classes, depth)?;
                 Ok(Box::new(move |worker: &mut Worker<'_>| -> Result<()> {
                     for losses in sets.iter().take_while(|_| trial.has_budget()) {
-                        let first =
-                            Crash { run, point: &point, losses, state: point.apply(losses)? };
+                        let first = Crash::new(run, &point, losses)?;
                         let is_kill = is_kill && losses.is_empty();
-                        let joined = self.record(worker, &first, is_kill, run.recovery_steps())?;
+                        let joined = self.record(worker, &first, is_kill, steps)?;
                         self.crash_again(worker, &first, &joined, depth)?;
                         self.crash_after_gap(worker, &first, &joined, depth)?;
                     }

@@ -99,11 +99,6 @@ impl Run {
         }
     }
 
-    /// Returns the steps that recover from a crash, and write if that can be crashed.
-    pub(super) fn recovery_steps(&self) -> Steps {
-        if self.facts.is_repeatable { Steps::RecoverAndWrite } else { Steps::Recover }
-    }
-
     pub(super) fn is_first_start(&self, point: usize) -> bool {
         self.position(point) < self.facts.first_acknowledgement
     }
