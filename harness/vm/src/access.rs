@@ -32,22 +32,16 @@ impl Access {
         let home =
             env::home_dir().and_then(|it| it.canonicalize().ok()).unwrap_or_else(|| "/".into());
         let mut implied = vec![job.working_directory.clone(), job.run.clone()];
-        for directory in PACKAGE_DIRECTORIES {
-            implied.push(home.join(directory));
-        }
-        for directory in job.images.values() {
-            implied.push(directory.into());
-        }
+        implied.extend(PACKAGE_DIRECTORIES.map(|it| home.join(it)));
+        implied.extend(job.images.values().map(PathBuf::from));
         for directory in env::split_paths(&env::var_os("PATH").unwrap_or_default()) {
             // Applications keep their data beside that directory.
             if !directory.ends_with(".local/bin") {
                 implied.push(directory.join(".."));
             }
         }
-        let mut exempt = Vec::new();
-        for path in implied {
-            exempt.extend(path.canonicalize().ok().filter(|it| !home.starts_with(it)));
-        }
+        let resolved = implied.iter().filter_map(|it| it.canonicalize().ok());
+        let exempt = resolved.filter(|it| !home.starts_with(it)).collect();
         let mut hidden = Vec::new();
         for name in list(&home).unwrap_or_default().keys().filter(|it| it.starts_with('.')) {
             hidden.extend(home.join(name).canonicalize());

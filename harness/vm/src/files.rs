@@ -19,7 +19,7 @@ const NAMED_FILES_MAX: usize = 5;
 
 pub(crate) struct Files {
     copies: PathBuf,
-    sources: BTreeMap<String, Source>,
+    pub(crate) sources: BTreeMap<String, Source>,
 }
 
 /// Where the recorded content of a file is now.
@@ -109,10 +109,6 @@ impl Files {
             .with_context(|| format!("the recording lacks {}", path.display()))
     }
 
-    pub(crate) fn sources(&self) -> &BTreeMap<String, Source> {
-        &self.sources
-    }
-
     pub(crate) fn read(&self, path: &Path, offset: u64, length: u64) -> Result<Vec<u8>> {
         let source = self.source(path)?;
         let bytes = read_range(&source.path, offset, length);
@@ -123,11 +119,7 @@ impl Files {
     }
 
     pub(crate) fn digests(&self) -> Digests {
-        let mut digests = Digests::new();
-        for (path, source) in &self.sources {
-            digests.insert(path.clone(), source.digest.clone());
-        }
-        digests
+        self.sources.iter().map(|(path, source)| (path.clone(), source.digest.clone())).collect()
     }
 }
 

@@ -39,15 +39,13 @@ impl RecordOptions {
     }
 
     pub(crate) fn resolve_paths(&self) -> Result<Vec<PathBuf>> {
-        let (home, mut resolved) = (std::env::home_dir().unwrap_or_default(), Vec::new());
-        for path in &self.paths {
+        let home = std::env::home_dir().unwrap_or_default();
+        let resolve = |path: &String| {
             let expanded = path.strip_prefix("~/").map_or_else(|| path.into(), |it| home.join(it));
-            resolved.push(
-                expanded
-                    .canonicalize()
-                    .with_context(|| format!("failed to open {path} of `record.paths`"))?,
-            );
-        }
-        Ok(resolved)
+            expanded
+                .canonicalize()
+                .with_context(|| format!("failed to open {path} of `record.paths`"))
+        };
+        self.paths.iter().map(resolve).collect()
     }
 }

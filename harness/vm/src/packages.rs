@@ -8,42 +8,22 @@ pub(crate) struct Packages {
     pub(crate) kernel: String,
 }
 
-struct Distribution {
-    /// Its `ID` in os-release(5).
-    id: &'static str,
-    installer: &'static str,
-    qemu: &'static str,
-    kernel: &'static str,
+/// Returns the installer and the packages of QEMU and the kernel, for an `ID` of os-release(5).
+fn distribution(id: &str) -> Option<[&'static str; 3]> {
+    Some(match id {
+        "debian" => ["apt install", "qemu-system-x86", "linux-image-amd64 xz-utils"],
+        "ubuntu" => [
+            "apt install",
+            "qemu-system-x86",
+            // Its kernels are readable only by root.
+            "linux-image-virtual zstd && sudo chmod a+r /boot/vmlinuz-*",
+        ],
+        "fedora" => ["dnf install", "qemu-system-x86-core", "kernel-core kernel-modules xz"],
+        "arch" => ["pacman -S", "qemu-system-x86", "linux"],
+        "suse" => ["zypper install", "qemu-x86", "kernel-default zstd"],
+        _ => return None,
+    })
 }
-
-const DISTRIBUTIONS: &[Distribution] = &[
-    Distribution {
-        id: "debian",
-        installer: "apt install",
-        qemu: "qemu-system-x86",
-        kernel: "linux-image-amd64 xz-utils",
-    },
-    Distribution {
-        id: "ubuntu",
-        installer: "apt install",
-        qemu: "qemu-system-x86",
-        // Its kernels are readable only by root.
-        kernel: "linux-image-virtual zstd && sudo chmod a+r /boot/vmlinuz-*",
-    },
-    Distribution {
-        id: "fedora",
-        installer: "dnf install",
-        qemu: "qemu-system-x86-core",
-        kernel: "kernel-core kernel-modules xz",
-    },
-    Distribution { id: "arch", installer: "pacman -S", qemu: "qemu-system-x86", kernel: "linux" },
-    Distribution {
-        id: "suse",
-        installer: "zypper install",
-        qemu: "qemu-x86",
-        kernel: "kernel-default zstd",
-    },
-];
 
 const UNPACK: &str =
     "unpack a kernel package with its modules, and set SCHISM_KERNEL to its vmlinuz";
@@ -55,11 +35,8 @@ impl Packages {
             ["ID=", "ID_LIKE="].map(|key| release.lines().find_map(|it| it.strip_prefix(key)));
         let ids = values.into_iter().flatten().flat_map(|it| it.split(['"', '\'', ' ']));
         // RHEL calls itself like Fedora, but has no such QEMU.
-        let known = ids
-            .take_while(|id| *id != "rhel")
-            .find_map(|id| DISTRIBUTIONS.iter().find(|it| it.id == id));
-        match known {
-            Some(Distribution { installer, qemu, kernel, .. }) => Packages {
+        match ids.take_while(|id| *id != "rhel").find_map(distribution) {
+            Some([installer, qemu, kernel]) => Packages {
                 qemu: format!("run `sudo {installer} {qemu} e2fsprogs`"),
                 kernel: format!("run `sudo {installer} {kernel}`, or {UNPACK}"),
             },

@@ -5,7 +5,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use jiff::Timestamp;
 use nix::libc::{EIO, ENOENT, S_IFDIR, S_IFLNK, S_IFREG};
 use sandbox::doctor::{Outcome, Probe};
@@ -42,10 +42,8 @@ impl Tools {
     /// Finds both. The error says what to install.
     pub fn find() -> Result<Tools> {
         let packages = Packages::of_this_machine();
-        let qemu =
-            Tools::find_qemu().map_err(|error| anyhow::anyhow!("{error:#}; {}", packages.qemu))?;
-        let kernel =
-            Kernel::find().map_err(|error| anyhow::anyhow!("{error:#}; {}", packages.kernel))?;
+        let qemu = Tools::find_qemu().map_err(|error| anyhow!("{error:#}; {}", packages.qemu))?;
+        let kernel = Kernel::find().map_err(|error| anyhow!("{error:#}; {}", packages.kernel))?;
         Ok(Tools { qemu, kernel })
     }
 

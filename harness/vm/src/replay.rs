@@ -104,7 +104,7 @@ impl Recording {
         for name in format::PARTS.into_iter().chain([format::MANIFEST]) {
             bundle.add_recording_file(&directory.join(name), &self.part(name));
         }
-        for (path, source) in self.files.sources() {
+        for (path, source) in &self.files.sources {
             if !self.manifest.job.images.values().any(|it| path.starts_with(it)) {
                 bundle.refuse_secret(
                     path.as_ref(),
@@ -208,7 +208,7 @@ impl Recording {
 
     /// Users who have edited a script may expect the replay to run the new one.
     fn warn_of_edits(&self, console: &dyn Console) {
-        for (name, source) in self.files.sources() {
+        for (name, source) in &self.files.sources {
             let path = Path::new(name);
             if source.path != path
                 && path.is_file()

@@ -106,7 +106,7 @@ impl Recording {
     fn locate(&self, object: &MappedFile) -> Option<&Path> {
         let (path, name) = (object.path.to_str()?, object.path.file_name()?);
         let candidates =
-            self.files.sources().iter().filter(|(_, source)| source.attributes.size == object.size);
+            self.files.sources.iter().filter(|(_, source)| source.attributes.size == object.size);
         let is_in_image =
             |recorded: &str| self.manifest.job.images.values().any(|it| recorded.starts_with(it));
         let (_, source) = candidates.max_by_key(|(recorded, _)| {

@@ -32,7 +32,7 @@ pub fn run_init() -> Result<Infallible> {
     let (mut uploads, mut processes) = (Uploads::new(&channel, &job.run), Processes::new(&job));
     let harness = start_harness(&job).context("failed to start the harness")?;
     let status = supervise(harness, &channel, &mut uploads, &mut processes)?;
-    uploads.send_directory("".as_ref())?;
+    uploads.send_run_directory()?;
     let ending = match fs::read(ENDING_FILE) {
         Ok(text) => serde_json::from_slice(&text)?,
         Err(_) => RunEnd {

@@ -62,9 +62,7 @@ impl<'a> Processes<'a> {
     }
 
     pub(super) fn finish(mut self) -> Vec<Process> {
-        for tracked in self.running {
-            self.ended.push(tracked.process);
-        }
+        self.ended.extend(self.running.into_iter().map(|it| it.process));
         self.ended.retain(|it| !it.objects.is_empty());
         self.ended
     }

@@ -47,10 +47,9 @@ impl<'a> Uploads<'a> {
         Ok(())
     }
 
-    /// Sends everything below `directory`, which is relative to the run directory.
-    pub(super) fn send_directory(&self, directory: &Path) -> Result<()> {
-        for entry in WalkDir::new(self.run.join(directory)).min_depth(1).contents_first(true) {
-            let path = directory.join(entry?.relative_path());
+    pub(super) fn send_run_directory(&self) -> Result<()> {
+        for entry in WalkDir::new(self.run).min_depth(1).contents_first(true) {
+            let path = entry?.relative_path().to_owned();
             let attributes = Attributes::of(&self.run.join(&path))?;
             match attributes.file_type() {
                 S_IFREG => self.send_file(&path)?,

@@ -61,10 +61,6 @@ impl Channel {
             }
         }
     }
-
-    pub(super) fn reply(&self, message: &str, data: &[u8]) -> Result<()> {
-        self.memory.write_frame(message.as_bytes(), data)
-    }
 }
 
 impl Memory for File {

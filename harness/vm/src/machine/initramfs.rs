@@ -36,11 +36,8 @@ fn add_program(name: &str, program: &Path, files: &mut BTreeMap<String, String>)
     files.insert(name.to_owned(), program.display().to_string());
     // The dynamic linker lists the libraries instead of running the program. A static one prints its version.
     let listing = Command::new(program).arg("-V").env("LD_TRACE_LOADED_OBJECTS", "1").output();
-    for line in String::from_utf8_lossy(
-        &listing.with_context(|| format!("failed to start {}", program.display()))?.stdout,
-    )
-    .lines()
-    {
+    let listing = listing.with_context(|| format!("failed to start {}", program.display()))?;
+    for line in String::from_utf8_lossy(&listing.stdout).lines() {
         let Some((library, _)) = line.trim().rsplit_once(" (0x") else { continue };
         let (name, path) = library.split_once(" => ").unwrap_or((library, library));
         if path.contains('/') {

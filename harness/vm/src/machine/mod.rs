@@ -23,7 +23,7 @@ use crate::Console;
 use crate::files::Files;
 use crate::format::Boot;
 use crate::gdb::Debugger;
-use crate::protocol::Frame;
+use crate::protocol::{Frame, Memory};
 
 /// Overrides [`HANG_TIMEOUT_SECONDS`].
 const HANG_VARIABLE: &str = "SCHISM_GUEST_TIMEOUT";
@@ -125,7 +125,7 @@ impl Machine {
     }
 
     pub(crate) fn reply(&mut self, message: &str, data: &[u8]) -> Result<()> {
-        self.channel.reply(message, data)
+        self.channel.memory.write_frame(message.as_bytes(), data)
     }
 
     /// Waits until QEMU has completed its log of the execution.
