@@ -9,8 +9,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use clap::error::ContextKind;
-use resp::Address;
-use resp::{ConnectOptions, Endpoint};
+use resp::{Address, ConnectOptions, Endpoint};
 use store::config::PasswordHash;
 
 use crate::host::host;

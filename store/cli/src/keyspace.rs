@@ -2,8 +2,7 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
-use resp::Endpoint;
-use resp::Reply;
+use resp::{Endpoint, Reply};
 use serde::Serialize;
 use store::Level;
 use store::cluster::keyspaces::Keyspaces;
@@ -94,7 +93,6 @@ impl KeyspaceSettings {
     }
 }
 
-/// Runs the subcommand.
 pub(crate) fn keyspace(command: &KeyspaceCommand) -> Result<u8, Failure> {
     run(async {
         let (verb, target, last) = match command {

@@ -7,9 +7,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, Subcommand};
 use itertools::Itertools as _;
-use resp::Endpoint;
-use resp::Reply;
 use resp::connection::Connection;
+use resp::{Endpoint, Reply};
 use store::cluster::map::{ClusterMap, KeyspaceChange};
 use tokio::time::sleep;
 
@@ -25,7 +24,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 /// A command stops waiting once its member has not answered for this long.
 const UNREACHABLE_TIMEOUT: Duration = Duration::from_mins(1);
-/// Pause between two polls of the progress of a change.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Subcommand)]
@@ -84,7 +82,6 @@ pub(crate) struct WaitOption {
     pub(crate) no_wait: bool,
 }
 
-/// Runs the subcommand.
 pub(crate) fn run_command(command: &MembershipCommand) -> Result<u8, Failure> {
     match command {
         MembershipCommand::Members(server) => run(async { list(&server.endpoint()?).await }),
@@ -249,12 +246,8 @@ fn describe_change(map: &ClusterMap) -> String {
     format!("epoch {}: {cancelled}{}, phase `{}`\n", map.epoch, changes.join(", "), change.phase)
 }
 
-/// The fields of one member.
 fn fields(row: &Reply) -> Option<BTreeMap<String, &Reply>> {
-    let name = |reply: &Reply| match reply {
-        Reply::Bulk(name) => Some(String::from_utf8_lossy(name).into_owned()),
-        _ => None,
-    };
+    let name = |reply: &Reply| matches!(reply, Reply::Bulk(_)).then(|| text(reply));
     match row {
         Reply::Map(pairs) => pairs.iter().map(|(it, value)| Some((name(it)?, value))).collect(),
         Reply::Array(flat) => {

@@ -34,7 +34,6 @@ It also lets a node start whose directory the others refuse as an old copy, or t
 has records which do not match its keyspaces. Such records are converted, or moved to
 a file if they would lose siblings or an expiry time.";
 
-/// Runs the command.
 pub(crate) fn recover(arguments: &RecoverArguments) -> Result<u8, Failure> {
     let config = arguments.identity.read_config(&arguments.config)?;
     members::run(async {

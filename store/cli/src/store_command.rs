@@ -137,7 +137,6 @@ fn verify_directory(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     })
 }
 
-/// Returns an error if the path is missing or no directory.
 fn require_directory(arguments: &DirectoryArguments) -> Result<(), Failure> {
     let path = arguments.directory.display();
     match std::fs::metadata(&arguments.directory) {

@@ -28,7 +28,6 @@ pub(crate) enum BackupCommand {
     Salvage(salvage::SalvageArguments),
 }
 
-/// Runs the subcommand.
 pub(crate) fn run(command: &BackupCommand) -> Result<u8, Failure> {
     let result = match command {
         BackupCommand::Backup(arguments) => save::backup(arguments).map(|()| 0),
@@ -67,7 +66,6 @@ fn warn_if_incomplete(header: &Header) {
     }
 }
 
-/// `1 key`, `2 keys`.
 pub(crate) fn count_keys(count: u64) -> String {
     format!("{count} {}", if count == 1 { "key" } else { "keys" })
 }

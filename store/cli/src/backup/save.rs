@@ -60,9 +60,8 @@ pub(super) fn backup(BackupArguments { server, file, options }: &BackupArguments
     if is_stdio(file) && io::stdout().is_terminal() {
         return Err(refused("an archive is binary: redirect standard output, or name a file"));
     }
-    OutputGuard::new(server.access.files())
-        .spare_inputs("FILE", file)
-        .map_err(|it| refused(it.to_string()))?;
+    let guard = OutputGuard::new(server.access.files());
+    guard.spare_inputs("FILE", file).map_err(|it| refused(it.to_string()))?;
     let mut output = AtomicOutput::create(file, options.force)?;
     let write = || {
         let snapshot = take_snapshot(&server.endpoint()?, &options.without)?;
@@ -99,10 +98,8 @@ fn write_lines(ExportArguments { source, access, file, options }: &ExportArgumen
     if let Some(address) =
         source.to_str().filter(|_| !source.exists()).and_then(|it| it.parse().ok())
     {
-        keys = copy_entries(
-            take_snapshot(&access.options()?.endpoint(address), &options.without)?,
-            write,
-        )?;
+        let snapshot = take_snapshot(&access.options()?.endpoint(address), &options.without)?;
+        keys = copy_entries(snapshot, write)?;
     } else {
         let input =
             RereadableInput::open(source).context("SOURCE must be HOST:PORT or an archive")?;

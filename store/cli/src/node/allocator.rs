@@ -21,7 +21,6 @@ use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-/// Environment variable that glibc reads when a process starts.
 const TUNABLES: &str = "GLIBC_TUNABLES";
 /// The settings. A value set by the user is kept.
 const SETTINGS: [(&str, u64); 3] = [

@@ -178,15 +178,10 @@ fn machine<H: TestHooks>(
 }
 
 fn runtime(threads: u8) -> Result<Runtime, Failure> {
-    let mut runtime = match threads {
-        1 => Builder::new_current_thread(),
-        threads => {
-            let mut runtime = Builder::new_multi_thread();
-            runtime.worker_threads(threads.into());
-            runtime
-        }
+    let runtime = match threads {
+        1 => Builder::new_current_thread().enable_all().build(),
+        _ => Builder::new_multi_thread().worker_threads(threads.into()).enable_all().build(),
     };
-    let runtime = runtime.enable_all().build();
     runtime.context("failed to start the runtime").map_err(Failure::harness)
 }
 

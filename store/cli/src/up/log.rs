@@ -8,7 +8,6 @@ use std::thread::JoinHandle;
 
 use crate::host::host;
 
-/// The copying of one node's output.
 pub(super) struct LogForwarder(Option<JoinHandle<String>>);
 
 impl LogForwarder {

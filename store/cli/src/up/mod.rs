@@ -46,7 +46,6 @@ pub(crate) struct UpArguments {
     w: Option<Level>,
 }
 
-/// Runs the command.
 pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
     let files = files::prepare(arguments)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
