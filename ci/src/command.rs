@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 
 /// Returns a call of cargo in `directory`, with the words of `line` as its arguments.
 pub(crate) fn cargo(directory: &Path, line: &str) -> Command {
@@ -45,9 +45,7 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
 
 pub(crate) fn output(command: &mut Command) -> Result<String> {
     let output = command.output().with_context(|| format!("failed to start {command:?}"))?;
-    if !output.status.success() {
-        bail!("`{}` ended with {}", command_line(command), output.status);
-    }
+    ensure!(output.status.success(), "`{}` ended with {}", command_line(command), output.status);
     Ok(String::from_utf8_lossy(&output.stdout).trim_end().to_owned())
 }
 

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use anyhow::{Result, ensure};
+
 use crate::command::{cargo, run};
 use crate::tidy::tidy;
 
@@ -17,7 +19,6 @@ pub struct Step {
 enum Act {
     /// A `cargo` command, with these additional environment variables.
     Cargo(&'static str, &'static [(&'static str, &'static str)]),
-    /// The rules in [`tidy`].
     Tidy,
 }
 
@@ -47,15 +48,15 @@ pub const STEPS: &[Step] = &[
 
 impl Step {
     /// Runs the check in the workspace at `root`. *Errors*: why it failed.
-    pub fn run(&self, root: &Path) -> Result<(), String> {
+    pub fn run(&self, root: &Path) -> Result<()> {
         match &self.act {
-            Act::Tidy => match tidy(root).map_err(|error| format!("{error:#}"))? {
-                complaints if complaints.is_empty() => Ok(()),
-                complaints => Err(format!("\n  {}", complaints.join("\n  "))),
-            },
+            Act::Tidy => {
+                let complaints = tidy(root)?;
+                ensure!(complaints.is_empty(), "\n  {}", complaints.join("\n  "));
+                Ok(())
+            }
             Act::Cargo(arguments, variables) => {
                 run(cargo(root, arguments).envs(variables.iter().copied()))
-                    .map_err(|error| format!("{error:#}"))
             }
         }
     }

@@ -6,9 +6,9 @@ use std::io::Write;
 use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result};
 use ci::gate::STEPS;
-use ci::package::{PROFILE, pack_wheel, package, static_package};
+use ci::package::{PROFILE, pack_wheel, package};
 
 const EXIT_USAGE: u8 = 254;
 
@@ -68,7 +68,7 @@ Nightly stages:
 fn run_checks(root: &Path, names: &[&str]) -> Result<()> {
     for step in STEPS.iter().filter(|step| names.is_empty() || names.contains(&step.name)) {
         eprintln!("ci: {}", step.name);
-        step.run(root).map_err(|reason| anyhow!("{} failed: {reason}", step.name))?;
+        step.run(root).with_context(|| format!("{} failed", step.name))?;
     }
     eprintln!("ci: all checks passed");
     Ok(())
@@ -76,9 +76,8 @@ fn run_checks(root: &Path, names: &[&str]) -> Result<()> {
 
 /// Builds the packages. Standard output gets only the path of the archive.
 fn build_package(root: &Path, arguments: &[&str]) -> Result<()> {
-    let build = if arguments.contains(&"--static") { static_package } else { package };
     let profile = arguments.iter().find(|word| **word != "--static").unwrap_or(&PROFILE);
-    let archive = build(root, profile)?;
+    let archive = package(root, profile, arguments.contains(&"--static"))?;
     match pack_wheel(root, &archive)? {
         Some(wheel) => eprintln!("ci: built {}", wheel.display()),
         None => eprintln!("ci: built no wheel, because python3 is not installed"),

@@ -37,22 +37,16 @@ const NOT_PACKED: [&str; 7] =
 const SHELLS: [&str; 3] = ["bash", "fish", "zsh"];
 
 /// Builds the archive with this cargo profile. *Returns* its path.
-pub fn package(root: &Path, profile: &str) -> Result<PathBuf> {
-    run(cargo(root, "build --package schism --bin schism --profile").arg(profile))?;
-    pack_build(root, profile)
-}
-
-/// Builds the archive with a statically linked binary, which runs on any Linux. *Returns* its path.
 ///
-/// It links glibc and not musl, because nodes tune glibc's allocator. Only the last step of the build
-/// differs from that of [`package`].
-pub fn static_package(root: &Path, profile: &str) -> Result<PathBuf> {
-    let mut build = cargo(root, "rustc --package schism --bin schism --profile");
-    run(build.args([profile, "--", "-C", "target-feature=+crt-static"]))?;
-    pack_build(root, profile)
-}
-
-fn pack_build(root: &Path, profile: &str) -> Result<PathBuf> {
+/// A static binary runs on any Linux, and differs only in the last step of the build. It links glibc
+/// and not musl, because nodes tune glibc's allocator.
+pub fn package(root: &Path, profile: &str, is_static: bool) -> Result<PathBuf> {
+    if is_static {
+        let mut build = cargo(root, "rustc --package schism --bin schism --profile");
+        run(build.args([profile, "--", "-C", "target-feature=+crt-static"]))?;
+    } else {
+        run(cargo(root, "build --package schism --bin schism --profile").arg(profile))?;
+    }
     let target = target_directory(root);
     let folder = match profile {
         "dev" | "test" => "debug",

@@ -137,10 +137,9 @@ fn unused(krate: &str, manifest: &str, text: &str) -> Vec<String> {
 
 /// Returns whether `text` uses the crate `name`, as opposed to one whose name only ends with it.
 fn names_crate(text: &str, name: &str) -> bool {
-    if [format!("extern crate {name};"), format!("use {name} as _;"), format!("#[{name}(")]
-        .iter()
-        .any(|it| text.contains(it))
-    {
+    let forms =
+        [format!("extern crate {name};"), format!("use {name} as _;"), format!("#[{name}(")];
+    if forms.iter().any(|it| text.contains(it)) {
         return true;
     }
     let path = format!("{name}::");
@@ -150,7 +149,6 @@ fn names_crate(text: &str, name: &str) -> bool {
     })
 }
 
-/// Returns the violations within one source file.
 fn file_complaints(name: &str, source: &str) -> Vec<String> {
     let mut complaints = Vec::new();
     if !source.starts_with("//!") {
@@ -162,11 +160,9 @@ fn file_complaints(name: &str, source: &str) -> Vec<String> {
     }
     let own = source.lines().take_while(|line| *line != "#[cfg(test)]");
     let is_test = name.contains("/tests/") || name.ends_with("/tests.rs");
-    let (lines, knows) = own.fold((0, None), |(lines, knows), line| {
-        let told = UNKNOWN_TO_CHECKER.iter().find(|word| line.contains(**word));
-        let told = told.filter(|_| !line.trim_start().starts_with("//"));
-        (lines + 1, knows.or(told))
-    });
+    let lines = own.clone().count();
+    let mut code = own.filter(|line| !line.trim_start().starts_with("//"));
+    let knows = code.find_map(|line| UNKNOWN_TO_CHECKER.iter().find(|it| line.contains(**it)));
     if lines > LINES_MAX && !is_test {
         complaints.push(format!("{name}: {lines} lines without tests, over {LINES_MAX}"));
     }
@@ -193,11 +189,9 @@ fn attribute_complaint(name: &str, line: &str) -> Option<String> {
 
 /// Collects every source file below `folder`, in order of path.
 fn collect(folder: &Path, sources: &mut Vec<PathBuf>) -> Result<()> {
-    let entries = std::fs::read_dir(folder)
-        .with_context(|| format!("failed to read {}", folder.display()))?
-        .collect::<Result<Vec<_>, _>>()
+    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
+        .and_then(|entries| entries.map(|entry| entry.map(|it| it.path())).collect())
         .with_context(|| format!("failed to read {}", folder.display()))?;
-    let mut paths: Vec<PathBuf> = entries.iter().map(std::fs::DirEntry::path).collect();
     paths.sort();
     for path in paths {
         let is_other_crate = EDGES.iter().any(|(krate, _)| path.ends_with(krate))

@@ -15,24 +15,22 @@ use anyhow::{Context, Result};
 
 /// A condition that can be disabled.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mutant {
+pub(super) struct Mutant {
     /// Name of the checker that has the condition.
-    pub judge: String,
+    pub(super) judge: String,
     /// What no longer holds when the condition is disabled.
-    pub lost: String,
+    pub(super) lost: String,
     /// Path of the file, from the root of the workspace.
-    pub file: String,
-    /// The expression.
-    pub text: String,
-    /// The expression that replaces it.
-    pub becomes: String,
+    pub(super) file: String,
+    pub(super) text: String,
+    /// The expression that replaces `text`.
+    pub(super) becomes: String,
     /// Filters for the tests of which one must fail.
-    pub tests: Vec<String>,
+    pub(super) tests: Vec<String>,
 }
 
 impl Mutant {
-    /// Returns whether checker, description or path contain `word`.
-    pub fn speaks_of(&self, word: &str) -> bool {
+    pub(super) fn speaks_of(&self, word: &str) -> bool {
         [&self.judge, &self.lost, &self.file].iter().any(|text| text.contains(word))
     }
 }

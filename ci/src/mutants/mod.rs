@@ -25,10 +25,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 
-pub use list::Mutant;
-use programs::{Outcome, Programs};
+use list::Mutant;
+use programs::Programs;
 
-/// Path of the list.
 const LIST: &str = "checker/tests/mutants.txt";
 
 /// The command line of `cargo ci mutants`.
@@ -81,7 +80,7 @@ pub fn run(root: &Path, arguments: &[String], mut say: impl FnMut(&str)) -> Resu
     let tests = Programs::build(&copy, &all, if options.is_quick { "dev" } else { "soak" })?;
     let filters = chosen.iter().flat_map(|(_, mutant)| &mutant.tests).cloned().collect::<Vec<_>>();
     let started = Instant::now();
-    if let Outcome::Noticed(by) = tests.run(&filters, None)? {
+    if let Some(by) = tests.run(&filters, None)? {
         anyhow::bail!("{by} fails although no condition is disabled");
     }
     // A mutant that takes twice as much processor time as all cores could spend on all tests
@@ -90,8 +89,9 @@ pub fn run(root: &Path, arguments: &[String], mut say: impl FnMut(&str)) -> Resu
     let patience = 10 + 2 * cores * started.elapsed().as_secs();
     let mut survivors = 0;
     for (at, (number, mutant)) in (1..).zip(&chosen) {
-        let outcome = tests.run(&mutant.tests, Some((*number, patience)))?;
-        survivors += usize::from(outcome == Outcome::Survived);
+        let failed = tests.run(&mutant.tests, Some((*number, patience)))?;
+        survivors += usize::from(failed.is_none());
+        let outcome = failed.map_or("SURVIVED".to_owned(), |by| format!("noticed by {by}"));
         say(&format!("{at:>3} {:<26} {:<78} {outcome}", mutant.judge, mutant.lost));
     }
     ensure!(survivors == 0, "{survivors} of {} conditions can be lost unnoticed", chosen.len());
@@ -99,7 +99,6 @@ pub fn run(root: &Path, arguments: &[String], mut say: impl FnMut(&str)) -> Resu
     Ok(())
 }
 
-/// Reads the list of the workspace at `root`.
 fn read(root: &Path) -> Result<Vec<Mutant>> {
     let text = std::fs::read_to_string(root.join(LIST)).with_context(|| format!("no {LIST}"))?;
     list::parse(&text).with_context(|| format!("{LIST} cannot be read"))
@@ -129,7 +128,7 @@ mod fits {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("ci is in the workspace");
         let mutants = read(root).unwrap();
         assert!(mutants.len() >= 80, "only {} conditions", mutants.len());
-        let misfits = weave::by_file(&mutants).into_keys().filter_map(|file| {
+        let misfits = weave::mutated_files(&mutants).into_iter().filter_map(|file| {
             let source = std::fs::read_to_string(root.join(&file)).unwrap();
             weave::woven(&source, &file, &mutants).err()
         });

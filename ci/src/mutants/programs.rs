@@ -1,6 +1,5 @@
 //! The test programs of the checker, which are built once, and run for each disabled condition.
 
-use std::fmt;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -11,29 +10,10 @@ use super::list::Mutant;
 use super::weave::{Copy, LOST, PATIENCE};
 use crate::command::cargo;
 
-/// The test programs of the checker.
 pub(super) struct Programs {
     all: Vec<PathBuf>,
     /// The directory in which cargo would run them.
     folder: PathBuf,
-}
-
-/// The result of a disabled condition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
-    /// A test failed. Contains its name, or what happened instead.
-    Noticed(String),
-    /// No test failed.
-    Survived,
-}
-
-impl fmt::Display for Outcome {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Outcome::Noticed(by) => write!(f, "noticed by {by}"),
-            Outcome::Survived => f.write_str("SURVIVED"),
-        }
-    }
 }
 
 impl Programs {
@@ -54,8 +34,14 @@ impl Programs {
     }
 
     /// Runs the tests whose names contain one of `filters`, until the first fails. `lost` has the
-    /// number of a condition to disable, and a limit of processor time in seconds.
-    pub(super) fn run(&self, filters: &[String], lost: Option<(usize, u64)>) -> Result<Outcome> {
+    /// number of a condition to disable, and a limit of CPU time in seconds.
+    ///
+    /// Returns the name of the test that failed, or what happened instead. `None`: all passed.
+    pub(super) fn run(
+        &self,
+        filters: &[String],
+        lost: Option<(usize, u64)>,
+    ) -> Result<Option<String>> {
         let mut passed = 0;
         for program in &self.all {
             let mut command = Command::new(program);
@@ -73,17 +59,17 @@ impl Programs {
                 if let Some((name, "FAILED")) = test {
                     // One failing test is enough.
                     tests.kill().and_then(|()| tests.wait())?;
-                    return Ok(Outcome::Noticed(name.to_owned()));
+                    return Ok(Some(name.to_owned()));
                 }
                 passed += usize::from(test.is_some());
             }
             let ended = tests.wait()?;
             if !ended.success() {
-                return Ok(Outcome::Noticed(format!("tests that were ended ({ended})")));
+                return Ok(Some(format!("tests that were ended ({ended})")));
             }
         }
         ensure!(passed > 0, "no test is called {}", filters.join(" or "));
-        Ok(Outcome::Survived)
+        Ok(None)
     }
 }
 

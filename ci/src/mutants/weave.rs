@@ -7,7 +7,7 @@
 //! The copy is `mutants/tree` in the target directory. Unchanged files are not written again, so
 //! that the next build is fast.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -65,14 +65,14 @@ pub(super) struct Copy {
 pub(super) fn copy(root: &Path, mutants: &[Mutant]) -> Result<Copy> {
     let own = target_directory(root);
     let copy = Copy { tree: own.join("mutants/tree"), target: own.join("mutants/target") };
-    let by_file = by_file(mutants);
-    let roots: Vec<String> = by_file.keys().filter_map(|file| crate_root(file)).collect();
+    let mutated = mutated_files(mutants);
+    let roots: Vec<String> = mutated.iter().filter_map(|file| crate_root(file)).collect();
     let mut kept = Vec::new();
     for file in files(root)? {
         let from = root.join(&file);
         // Git still lists files that were deleted without a commit.
         let Ok(mut content) = std::fs::read(&from) else { continue };
-        if by_file.contains_key(&file) {
+        if mutated.contains(&file) {
             let source =
                 String::from_utf8(content).with_context(|| format!("{file} is no text"))?;
             content = woven(&source, &file, mutants)?.into_bytes();
@@ -92,13 +92,8 @@ pub(super) fn copy(root: &Path, mutants: &[Mutant]) -> Result<Copy> {
     Ok(copy)
 }
 
-/// Returns the numbers of the mutants of each file.
-pub(super) fn by_file(mutants: &[Mutant]) -> BTreeMap<String, Vec<usize>> {
-    let mut files = BTreeMap::<String, Vec<usize>>::new();
-    for (number, mutant) in mutants.iter().enumerate() {
-        files.entry(mutant.file.clone()).or_default().push(number);
-    }
-    files
+pub(super) fn mutated_files(mutants: &[Mutant]) -> BTreeSet<String> {
+    mutants.iter().map(|it| it.file.clone()).collect()
 }
 
 /// Returns `source` with all mutants of `file` inserted. Each expression must occur exactly once,

@@ -16,7 +16,6 @@ use stages::STAGES;
 
 const SHORT: &str = "--short";
 
-/// One check of the nightly run.
 struct Stage {
     name: &'static str,
     /// What the stage runs and what its filters select, for `--help`.
