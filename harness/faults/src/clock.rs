@@ -92,7 +92,7 @@ impl Fault for Clock {
     fn draw(spec: &ClockSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let candidates = &cx.suite.nodes_or_all(&spec.nodes);
         let is_skewed = |node: &String| {
-            cx.planned.iter().filter(|other| cx.may_overlap(other)).any(|other| {
+            cx.overlapping.iter().any(|other| {
                 let is_any_node = cx.follows_leader || other.leader.is_some();
                 other.act.data::<Clock>().is_some_and(|clock| is_any_node || clock.node == *node)
             })

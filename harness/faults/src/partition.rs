@@ -128,9 +128,11 @@ impl Fault for Partition {
         let subset = spec.selection().partitioned_subset(cx.suite, cx.follows_leader);
         let all = subset.unwrap_or_else(|| cx.suite.node_names());
         if let Some(key) = primaries_of {
-            let members = configuration::active_at(cx.suite, cx.planned, cx.window.at);
+            let configuration =
+                configuration::active_at(cx.suite, cx.reconfigurations, cx.window.at);
             let target = cx.suite.cluster.target();
-            let primaries = target.keyspaces().map_or_default(|ring| ring.primaries(&members, key));
+            let primaries =
+                target.keyspaces().map_or_default(|ring| ring.primaries(&configuration, key));
             return vec![cx.for_whole_window(spec.direction.links_between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {

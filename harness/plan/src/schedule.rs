@@ -7,15 +7,18 @@
 //! A *swarm* suite uses a random subset of its entries, each sped up by a random factor. Faults mask each other's
 //! effects, so different subsets find different bugs (Groce et al., "Swarm Testing", ISSTA 2012).
 
+use std::cmp::Reverse;
 use std::ops::Range;
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{Act, DrawContext, FaultTag, ResolvedSpec, TimedAct};
+use crate::configuration::Reconfiguration;
+use crate::fault::{Act, DrawContext, FaultPeriod, FaultTag, ResolvedSpec, TimedAct};
 use crate::scenario::ScenarioStep;
 use crate::seed::Seed;
 use crate::suite::Suite;
@@ -64,6 +67,17 @@ impl PlannedFault {
         self.leader.is_some() || steps.any(ScenarioStep::needs_leader)
     }
 
+    /// Returns the changes of the cluster's configuration that this fault or its scenario steps make.
+    pub(crate) fn reconfigurations(&self, suite: &Suite) -> impl Iterator<Item = Reconfiguration> {
+        let steps = self.act.scenario().into_iter().flat_map(|scenario| &scenario.steps);
+        let step_changes = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
+        step_changes.chain(self.act.reconfiguration.clone())
+    }
+
+    fn earliest_start(&self) -> Duration {
+        if self.after_operations.is_some() { Duration::ZERO } else { self.at }
+    }
+
     /// Returns whether this fault may be active at some time of `period`.
     pub(crate) fn may_overlap(&self, period: Range<Duration>) -> bool {
         self.after_operations.is_some() || self.at < period.end && period.start < self.end()
@@ -103,11 +117,15 @@ fn draw_entry(
     rng: &mut ChaCha8Rng,
 ) -> Vec<PlannedFault> {
     let fault = &suite.faults[spec];
-    let mut drawn = Vec::new();
+    let reconfigures = |other: &&PlannedFault| other.reconfigurations(suite).next().is_some();
+    let reconfigurations = &planned.iter().filter(reconfigures).cloned().collect_vec();
+    let (mut drawn, mut sweep) = (Vec::new(), OverlapSweep::new(planned));
     for window in fault.timing().sped_up(speedup).draw_periods(&suite.phases, rng) {
-        let context = DrawContext { suite, planned, window, follows_leader: false };
+        let overlapping = sweep.advance_to(window);
+        let context =
+            DrawContext { suite, overlapping, reconfigurations, window, follows_leader: false };
         let is_exclusive = |other: &PlannedFault| suite.faults[other.spec].describe().is_exclusive;
-        if planned.iter().any(|other| is_exclusive(other) && context.may_overlap(other)) {
+        if overlapping.iter().any(is_exclusive) {
             continue;
         }
         let Ok(resolved) = ResolvedSpec::new(fault, suite, Some(rng), &[]) else { continue };
@@ -124,6 +142,34 @@ fn draw_entry(
         drawn.extend(acts.into_iter().map(to_planned));
     }
     drawn
+}
+
+/// Finds the planned faults that may overlap each of a series of windows, in one pass over both.
+struct OverlapSweep<'a> {
+    /// The faults that begin after the latest window, the earliest last.
+    future: Vec<&'a PlannedFault>,
+    overlapping: Vec<PlannedFault>,
+}
+
+impl<'a> OverlapSweep<'a> {
+    fn new(planned: &'a [PlannedFault]) -> Self {
+        let future = planned.iter().sorted_by_key(|fault| Reverse(fault.earliest_start()));
+        OverlapSweep { future: future.collect(), overlapping: Vec::new() }
+    }
+
+    /// Returns the faults that may overlap `window`. *Requires* that it begins after the previous one has ended.
+    fn advance_to(&mut self, window: FaultPeriod) -> &[PlannedFault] {
+        // A window that begins after a number of operations may begin at any time.
+        let period = match window.after_operations {
+            Some(_) => Duration::ZERO..Duration::MAX,
+            None => window.at..window.at + window.lasting,
+        };
+        while let Some(fault) = self.future.pop_if(|fault| fault.earliest_start() < period.end) {
+            self.overlapping.push(fault.clone());
+        }
+        self.overlapping.retain(|fault| fault.may_overlap(period.clone()));
+        &self.overlapping
+    }
 }
 
 /// Returns the index and the speed-up factor of each entry to schedule.

@@ -59,7 +59,7 @@ pub(crate) fn require_two_copies(suite: &Suite) -> ValidationResult {
 
 /// Whether another membership change is planned for the same time. The members can carry out only one at a time.
 pub(crate) fn overlaps_membership_change(cx: &DrawContext<'_>) -> bool {
-    cx.planned.iter().any(|other| other.act.changes_members() && cx.may_overlap(other))
+    cx.overlapping.iter().any(|other| other.act.changes_members())
 }
 
 /// Plans one membership change, unless it would overlap another. The candidates are `selected_nodes`, or all nodes if

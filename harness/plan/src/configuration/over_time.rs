@@ -1,5 +1,6 @@
 //! Finds the configuration (quorums and node weights) that is active at a given time, since faults can change it.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use checker::{FaultWindow, History};
@@ -21,10 +22,7 @@ pub fn sequence(
 ) -> Result<Vec<(Duration, Configuration)>, (usize, InvalidConfiguration)> {
     let mut changes: Vec<(Duration, usize, Reconfiguration)> = Vec::new();
     for (index, fault) in faults.iter().enumerate() {
-        let steps = fault.act.scenario().into_iter().flat_map(|scenario| &scenario.steps);
-        let step_changes = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
-        let all = step_changes.chain(fault.act.reconfiguration.clone());
-        changes.extend(all.map(|change| (fault.at, index, change)));
+        changes.extend(fault.reconfigurations(suite).map(|change| (fault.at, index, change)));
     }
     changes.sort_by_key(|(at, index, _)| (*at, *index));
     let mut current = Configuration::initial(suite);
@@ -56,8 +54,10 @@ pub fn at_end(plan: &Plan, history: &History) -> Configuration {
     fault_windows.sort_by_key(|window| (window.begin, window.fault));
     // A fault that is not in the plan is a step of a scenario. Scenarios never overlap, so it belongs to the latest.
     let mut scenario = None;
+    let by_number: BTreeMap<_, _> =
+        plan.faults.iter().map(|planned| (planned.fault, planned)).collect();
     let changes = fault_windows.iter().filter_map(|window| {
-        if let Some(planned) = plan.faults.iter().find(|planned| planned.fault == window.fault) {
+        if let Some(planned) = by_number.get(&window.fault) {
             scenario = planned.act.scenario().or(scenario);
             return planned.act.reconfiguration.clone();
         }

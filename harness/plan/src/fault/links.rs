@@ -76,10 +76,8 @@ fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng)
     }
     // A membership fault may destroy a whole data centre at the same time. Isolating that one would have no effect.
     let is_lost = |nodes: &[String]| {
-        context.planned.iter().any(|other| {
-            let destroys_all = other.act.changes_members() && other.act.reserved_nodes() == nodes;
-            destroys_all && context.may_overlap(other)
-        })
+        let mut others = context.overlapping.iter();
+        others.any(|other| other.act.changes_members() && other.act.reserved_nodes() == nodes)
     };
     let mut centres: Vec<(&String, &Vec<String>)> =
         context.suite.cluster.datacentres.iter().collect();

@@ -50,8 +50,10 @@ pub use crate::{fault_options, impl_affected};
 pub struct DrawContext<'a> {
     /// The suite that is being planned.
     pub suite: &'a Suite,
-    /// The faults that are already planned. This fault must avoid nodes that they kill or pause at the same time.
-    pub planned: &'a [PlannedFault],
+    /// The planned faults that may overlap the window. Some reserve their nodes, which this fault must then avoid.
+    pub overlapping: &'a [PlannedFault],
+    /// All planned faults that change the cluster's configuration, at any time.
+    pub reconfigurations: &'a [PlannedFault],
     /// The period that the fault's timing options have selected. The acts are placed within it.
     pub window: FaultPeriod,
     /// Whether the fault selects nodes relative to the leader. The leader is not known yet, so any node may be hit.

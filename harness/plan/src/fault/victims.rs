@@ -8,9 +8,7 @@ use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::timing::FaultPeriod;
 use super::{DrawContext, FaultTiming, TimedAct};
-use crate::schedule::PlannedFault;
 use crate::suite::{PathSegment, Suite, ValidationResult, bail_at};
 use crate::{fault_options, shuffled};
 
@@ -106,7 +104,7 @@ impl CommonOptions {
 impl DrawContext<'_> {
     /// Returns a copy of this context that hides the faults planned so far, so that no node counts as reserved.
     pub fn without_reservations(&self) -> DrawContext<'_> {
-        DrawContext { planned: &[], ..*self }
+        DrawContext { overlapping: &[], ..*self }
     }
 
     /// Schedules `act` to last from the beginning of the window to its end.
@@ -116,13 +114,7 @@ impl DrawContext<'_> {
 
     /// Whether a planned fault may reserve `node` during this window.
     pub fn is_reserved(&self, node: &String) -> bool {
-        self.planned.iter().any(|other| other.may_reserve(node) && self.may_overlap(other))
-    }
-
-    /// Whether `other` may overlap this window. A fault with `after-operations` has no known start, so it always may.
-    pub fn may_overlap(&self, other: &PlannedFault) -> bool {
-        let FaultPeriod { at, lasting, after_operations } = self.window;
-        after_operations.is_some() || other.may_overlap(at..at + lasting)
+        self.overlapping.iter().any(|other| other.may_reserve(node))
     }
 }
 

@@ -152,7 +152,10 @@ impl FaultStep {
             after_operations: None,
         };
         let follows_leader = self.spec.all_selectors().iter().any(|text| refers_to_leader(text));
-        spec.draw(&DrawContext { suite, planned: &[], window, follows_leader }, rng)
+        spec.draw(
+            &DrawContext { suite, overlapping: &[], reconfigurations: &[], window, follows_leader },
+            rng,
+        )
     }
 
     /// Returns the fault with node names in place of selectors, validated without a limit on its duration.

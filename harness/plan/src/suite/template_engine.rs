@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::io;
 
+use minijinja::machinery::{Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::ValueKind;
 use minijinja::{
@@ -13,6 +14,10 @@ use minijinja::{
 /// How many instructions one template may execute. Using them all takes about a tenth of a second.
 const FUEL: u64 = 2_000_000;
 const OUTPUT_BYTES_MAX: usize = 16 << 20;
+/// The most names, operators and brackets in one tag, and the most `elif` tags in one template. The engine recurses
+/// once for each of them, so far more would overflow the stack.
+const TAG_TOKENS_MAX: usize = 500;
+const ELIFS_MAX: usize = 200;
 
 /// Returns an engine that refuses undefined names, and has the filter `quote`.
 pub fn environment() -> Environment<'static> {
@@ -25,6 +30,30 @@ pub fn environment() -> Environment<'static> {
     environment
         .set_formatter(|out, state, value| escape_formatter(out, state, &lowercase_boolean(value)));
     environment
+}
+
+/// Parses the template `text`. *Errors*: it has a syntax error, or a tag or a chain of `elif` tags is too long.
+pub(crate) fn compile<'a>(
+    environment: &'a Environment<'a>,
+    text: &'a str,
+) -> Result<Template<'a, 'a>, Error> {
+    let (mut tag_tokens, mut elifs) = (0, 0);
+    for (token, _) in tokenize(text, false, SyntaxConfig::default()).map_while(Result::ok) {
+        elifs += usize::from(matches!(token, Token::Ident("elif")));
+        match token {
+            Token::VariableStart | Token::BlockStart | Token::TemplateData(_) => tag_tokens = 0,
+            Token::VariableEnd | Token::BlockEnd | Token::Comma => {}
+            Token::Str(_) | Token::String(_) | Token::Int(_) => {}
+            _ => tag_tokens += 1,
+        }
+        if tag_tokens > TAG_TOKENS_MAX || elifs > ELIFS_MAX {
+            let limits = format!(
+                "a tag may have {TAG_TOKENS_MAX} names, operators and brackets, and a template {ELIFS_MAX} `elif` tags"
+            );
+            return Err(Error::new(ErrorKind::SyntaxError, limits).with_source(TooLong));
+        }
+    }
+    environment.template_from_str(text)
 }
 
 pub(crate) fn render(
@@ -62,9 +91,10 @@ fn has_word(values: &Value, word: &str) -> bool {
     serde_json::to_string(values).ok().is_none_or(|json| json.contains(word))
 }
 
-/// Whether `error` means that the instruction limit or the output limit was exceeded.
+/// Whether `error` means that a limit on the size, the instructions or the output was exceeded.
 pub(crate) fn is_limit_exceeded(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::OutOfFuel | ErrorKind::WriteFailure)
+        || std::error::Error::source(error).is_some_and(<dyn std::error::Error>::is::<TooLong>)
 }
 
 /// Quotes `text` as a single shell argument.
@@ -73,6 +103,11 @@ fn quote(text: Cow<'_, str>) -> Result<String, Error> {
     let quoted = shlex::try_quote(&text).map(String::from);
     quoted.map_err(|why| Error::new(ErrorKind::InvalidOperation, why.to_string()))
 }
+
+/// Marks the syntax error of a template that exceeds a limit of [`compile`].
+#[derive(Debug, thiserror::Error)]
+#[error("the template is too long")]
+struct TooLong;
 
 struct LimitedBuffer(Vec<u8>);
 
@@ -92,6 +127,27 @@ impl io::Write for LimitedBuffer {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_chain_is_rendered_up_to_its_limit_and_refused_beyond_it() {
+        let chains = [
+            ("{{ 1", " + 1", " }}", TAG_TOKENS_MAX),
+            ("{{ '}}'", " ~ ''", " }}", TAG_TOKENS_MAX),
+            ("{{ 1", "|abs", " }}", TAG_TOKENS_MAX / 2),
+            ("{{ ", "not ", "1 }}", TAG_TOKENS_MAX),
+            ("{% if 0 %}", "{% elif 0 %}", "{% endif %}", ELIFS_MAX),
+        ];
+        for (start, link, end, limit) in chains {
+            let rendered = |links: usize| {
+                let (engine, text) = (environment(), [start, &link.repeat(links), end].concat());
+                render(&compile(&engine, &text)?, ())
+            };
+            rendered(limit).unwrap();
+            for links in [limit + 1, 100_000] {
+                assert!(is_limit_exceeded(&rendered(links).unwrap_err()), "{links} times {link}");
+            }
+        }
+    }
 
     #[test]
     fn a_boolean_prints_in_lower_case_and_other_text_stays() {

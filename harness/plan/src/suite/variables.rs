@@ -13,7 +13,7 @@ use minijinja::Environment;
 use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
-use super::template_engine::{environment, is_limit_exceeded, render};
+use super::template_engine::{compile, environment, is_limit_exceeded, render};
 use super::{SuiteError, ValidationError, ValidationResult, yaml_path};
 
 /// Maps the name of each variable to its value.
@@ -90,6 +90,13 @@ pub(super) fn expand(
             }
         });
         let may_be_template = affects_run && failure.is_none();
+        if may_be_template
+            && let Err(error) = compile(&environment, &replaced)
+            && is_limit_exceeded(&error)
+        {
+            failure =
+                Some(ValidationError::at(yaml_path![section], error.detail().unwrap_or_default()));
+        }
         let template = may_be_template.then(|| Template::parse(&environment, &replaced, &values));
         if let Some(template) = template.flatten() {
             for name in template.variables.keys() {
@@ -126,7 +133,7 @@ impl<'a> Template<'a> {
         text: &'a str,
         values: &'a VariableValues,
     ) -> Option<Self> {
-        let compiled = engine.template_from_str(text).ok()?;
+        let compiled = compile(engine, text).ok()?;
         let names = compiled.undeclared_variables(/* nested */ false);
         let used = names.iter().filter_map(|name| values.get_key_value(name));
         let variables: BTreeMap<_, _> =

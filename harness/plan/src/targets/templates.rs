@@ -10,7 +10,7 @@ use minijinja::{Environment, Value, context};
 use sandbox::image::{ENTRYPOINT, EXEC_SCRIPT};
 use serde::Serialize;
 
-use crate::suite::template_engine::{environment, is_limit_exceeded, render};
+use crate::suite::template_engine::{compile, environment, is_limit_exceeded, render};
 use crate::suite::variables::TEMPLATE_NAMES;
 use crate::suite::{
     NODES_MAX, NodesByLocation, Suite, ValidationError, ValidationResult, yaml_path,
@@ -204,7 +204,7 @@ impl Templates {
 
     /// Renders `text`. An error points at `field`.
     pub fn render_text(&self, field: &str, text: &str) -> ValidationResult<String> {
-        let template = self.environment.template_from_str(text);
+        let template = compile(&self.environment, text);
         template.and_then(|template| render(&template, self.variables.clone())).map_err(|error| {
             ValidationError::at(yaml_path!["target", field], describe_error(self, text, &error))
         })
@@ -233,12 +233,15 @@ fn describe_error(
     error: &minijinja::Error,
 ) -> String {
     let known = TEMPLATE_NAMES.join(", ");
-    let template = environment.template_from_str(text);
+    let template = compile(environment, text);
     let named = template.map_or_default(|template| template.undeclared_variables(false));
     let is_unknown = |name: &&String| variables.get_attr(name).is_ok_and(|it| it.is_undefined());
     if let Some(name) = named.iter().filter(is_unknown).min().filter(|_| !is_limit_exceeded(error))
     {
         return format!("there is no value `{name}`; there are {known}");
+    }
+    if error.kind() == minijinja::ErrorKind::SyntaxError && is_limit_exceeded(error) {
+        return error.detail().unwrap_or_default().to_owned();
     }
     let detail = error.detail().map_or_default(|detail| format!(": {detail}"));
     format!(

@@ -98,7 +98,13 @@ impl FaultScheduler {
             let spec = spec.and_then(|spec| spec.validate(suite, &[]).map(|()| spec));
             let window =
                 FaultPeriod { at: fault.at, lasting: fault.lasting, after_operations: None };
-            let context = DrawContext { suite, planned: &[], window, follows_leader: true };
+            let context = DrawContext {
+                suite,
+                overlapping: &[],
+                reconfigurations: &[],
+                window,
+                follows_leader: true,
+            };
             let drawn = spec.map_err(|error| anyhow!(error.message))?.draw(&context, &mut rng);
             binding.acts =
                 Some(drawn.into_iter().filter(|it| it.after.is_zero()).map(|it| it.act).collect());

@@ -141,7 +141,7 @@ impl Fault for Reconfigure {
             role: None,
             act: Act::new::<Self>(timed.act.clone()),
         };
-        let planned = [cx.planned, &[planned_change]].concat();
+        let planned = [cx.reconfigurations, &[planned_change]].concat();
         let is_possible = configuration::sequence(cx.suite, &planned).is_ok();
         if is_possible { vec![timed] } else { Vec::new() }
     }
