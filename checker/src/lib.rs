@@ -105,6 +105,7 @@ pub use histories::rounds::{RecordedRound, Rounds};
 pub use histories::{canonical, event, fault, history, keyspace, ledger, notes, operation};
 pub use history::{History, HistoryError};
 pub use keyspace::Keyspace;
+pub use ledger::{Ended, OperationRef};
 pub use level::{ClientOrder, Isolation, Level};
 pub use operation::{Operation, Outcome};
 pub use properties::Property;

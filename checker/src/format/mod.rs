@@ -37,6 +37,7 @@ mod usual;
 use std::io::{BufRead, ErrorKind, Read};
 
 pub use edn::{Keys, write_edn, write_subhistory};
+pub use jsonl::growing::GrowingHistory;
 pub use options::{Format, Options, Order};
 pub use recognise::recognise;
 pub use tuples::Independent;

@@ -25,7 +25,7 @@ use crate::operation::{Operation, Outcome};
 ///
 /// Stored as a [`Ledger`]. [`History::events`] and [`History::operations`] build their lists on
 /// first use, at several hundred bytes an item; code that checks millions of operations should read
-/// the ledger.
+/// the ledger, or [`History::operation_refs`].
 #[derive(Clone, Debug, Default)]
 pub struct History {
     ledger: Ledger,
@@ -217,7 +217,7 @@ impl History {
     }
 
     /// *Requires* that no list of events or operations has been built yet.
-    pub(super) fn ledger_mut(&mut self) -> &mut Ledger {
+    pub(crate) fn ledger_mut(&mut self) -> &mut Ledger {
         &mut self.ledger
     }
 
@@ -269,7 +269,7 @@ impl History {
 
     /// Iterates over all events in real-time order and builds each only when it is reached, to save
     /// memory.
-    pub(crate) fn stream(&self) -> impl Iterator<Item = Event> + '_ {
+    pub fn stream(&self) -> impl Iterator<Item = Event> + '_ {
         let mut indexes = vec![EventIndex::Nemesis(0); self.lines as usize];
         for (number, line) in (0..).zip(&self.nemesis_lines) {
             indexes[*line as usize] = EventIndex::Nemesis(number);

@@ -7,7 +7,7 @@ use crate::histories::prose::abbreviate;
 use crate::ledger::{Text, Words};
 
 /// How each key was first written, indexed by the number of its name.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct KeyTypes(Vec<Option<KeyType>>);
 
 #[derive(Clone, Copy, PartialEq)]

@@ -91,9 +91,9 @@ impl Line {
 }
 
 /// Operations paired so far, and the state of each process.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Pairing {
-    ledger: Ledger,
+    pub(crate) ledger: Ledger,
     /// Nemesis events, each with its line number.
     nemesis: Vec<(u32, Event)>,
     // Only looked up by number, never iterated, so the hash order cannot affect results.

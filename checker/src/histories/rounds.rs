@@ -8,6 +8,7 @@ use crate::histories::notes::{
     Comparison, FinalReadsBegin, FinalReadsEnd, Limits, Round, RoundKind, RunNote as _,
 };
 use crate::history::History;
+use crate::ledger::OperationRef;
 use crate::operation::Operation;
 
 /// The rounds of all keyspaces, in order.
@@ -124,13 +125,15 @@ impl RecordedRound {
     }
 
     /// Returns its reads, sorted by invocation.
-    pub fn operations(&self, history: &History) -> Vec<Operation> {
+    pub fn reads<'h>(
+        &self,
+        history: &'h History,
+    ) -> impl DoubleEndedIterator<Item = OperationRef<'h>> + Clone {
         let ledger = history.ledger();
         let [first, end] = [self.lines.start, self.lines.end]
-            .map(|line| ledger.entries().partition_point(|it| (it.invoked as usize) < line));
-        let own =
-            (first..end).filter(|number| self.has_key(ledger.key(&ledger.entries()[*number])));
-        own.map(|number| ledger.operation(number as u32)).collect()
+            .map(|line| ledger.entries().partition_point(|it| (it.invoked as usize) < line) as u32);
+        let all = (first..end).map(|number| ledger.operation_ref(number));
+        all.filter(|read| self.has_key(read.key().unwrap_or_default()))
     }
 
     fn has_key(&self, key: &str) -> bool {

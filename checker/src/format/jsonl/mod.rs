@@ -14,6 +14,7 @@
 //! defines what an event is and reports errors.
 
 pub(super) mod block;
+pub(super) mod growing;
 
 use std::io::Read;
 
@@ -32,28 +33,9 @@ const SHARE: usize = 2;
 /// Parses JSON lines. If `is_strict`, a truncated last line and values that schism never writes are
 /// errors.
 pub(crate) fn read(reader: impl Read, is_strict: bool) -> Result<History, HistoryError> {
-    let most = SHARE * rayon::current_num_threads();
-    let mut blocks = Blocks::new(reader);
     let mut joined = Joined::default();
-    let mut texts = blocks.take(most);
-    // The blocks of the previous round, and those of the current one.
-    let (mut parsed, mut fresh) = (Vec::new(), Vec::new());
-    while !(texts.is_empty() && parsed.is_empty()) {
-        fresh.resize_with(texts.len(), Parsed::default);
-        let following = rayon::in_place_scope(|scope| {
-            for (text, block) in texts.iter().zip(&mut fresh) {
-                scope.spawn(move |_| block.read(text, is_strict));
-            }
-            parsed.iter_mut().try_for_each(|block| joined.take(block))?;
-            Ok(blocks.take(most))
-        })?;
-        blocks.give_back(std::mem::replace(&mut texts, following));
-        std::mem::swap(&mut parsed, &mut fresh);
-    }
-    match blocks.failure() {
-        Some(source) => Err(HistoryError::Read { line: joined.lines + 1, source }),
-        None => joined.finish(is_strict),
-    }
+    joined.read(reader, is_strict)?;
+    joined.finish(is_strict)
 }
 
 /// Joins blocks in their order.
@@ -67,6 +49,31 @@ struct Joined {
 }
 
 impl Joined {
+    /// Parses and pairs all lines of `reader`.
+    fn read(&mut self, reader: impl Read, is_strict: bool) -> Result<(), HistoryError> {
+        let most = SHARE * rayon::current_num_threads();
+        let mut blocks = Blocks::new(reader);
+        let mut texts = blocks.take(most);
+        // The blocks of the previous round, and those of the current one.
+        let (mut parsed, mut fresh) = (Vec::new(), Vec::new());
+        while !(texts.is_empty() && parsed.is_empty()) {
+            fresh.resize_with(texts.len(), Parsed::default);
+            let following = rayon::in_place_scope(|scope| {
+                for (text, block) in texts.iter().zip(&mut fresh) {
+                    scope.spawn(move |_| block.read(text, is_strict));
+                }
+                parsed.iter_mut().try_for_each(|block| self.take(block))?;
+                Ok(blocks.take(most))
+            })?;
+            blocks.give_back(std::mem::replace(&mut texts, following));
+            std::mem::swap(&mut parsed, &mut fresh);
+        }
+        match blocks.failure() {
+            Some(source) => Err(HistoryError::Read { line: self.lines + 1, source }),
+            None => Ok(()),
+        }
+    }
+
     /// Pairs the events of a block, up to its first invalid line.
     fn take(&mut self, block: &mut Parsed) -> Result<(), HistoryError> {
         if !block.is_empty()

@@ -2,9 +2,9 @@
 //!
 //! An [`Entry`] is one operation, with texts and lists replaced by numbers, so that it can be
 //! copied and compared directly. Each distinct text and list is stored once, in [`Words`]. Rare
-//! details (the version of a replica, the error of a request) are stored separately and take space
-//! only where they exist. Reports and witnesses use [`Operation`]s, which are built from single
-//! entries.
+//! details (the version of a replica, the error of a request) are stored separately, and take no
+//! space in a history without any. Reports visit [`OperationRef`]s. Witnesses use [`Operation`]s,
+//! which are built from single entries.
 //!
 //! ```text
 //! lines of a file -> Event -> Entry          (history, format)
@@ -13,6 +13,7 @@
 
 mod datum;
 mod entry;
+mod operation_ref;
 mod packed;
 mod words;
 
@@ -20,6 +21,7 @@ use std::collections::BTreeMap;
 
 pub use datum::{Datum, List, Text};
 pub use entry::{Ended, Entry};
+pub use operation_ref::OperationRef;
 pub(crate) use packed::PackedStep;
 pub use words::{Translation, Words};
 
@@ -37,7 +39,8 @@ pub struct Ledger {
     function_indexes: BTreeMap<(Function, bool), u16>,
     /// Indexes of functions that were invoked with the final marker, after all was at rest.
     finals: Vec<u16>,
-    asides: BTreeMap<u32, Aside>,
+    /// The details of each operation, up to the last one that has any.
+    asides: Vec<Aside>,
     /// How many nanoseconds before its invocation each operation was due. Shorter than `entries` if the
     /// last ones did not wait, and empty for most histories.
     waits: Vec<u64>,
@@ -176,10 +179,16 @@ impl Ledger {
 
     /// Returns every key, ascending; the empty name stands for operations without one.
     pub fn keys(&self) -> Vec<&str> {
-        let mut seen = hashbrown::HashSet::new();
-        let first_uses = self.entries.iter().filter(|entry| seen.insert(entry.key));
+        let mut seen = vec![false; self.words.texts().len() + 1];
+        let first_uses = self.entries.iter().filter(|entry| {
+            !std::mem::replace(&mut seen[entry.key.map_or(0, |key| key.index() + 1)], true)
+        });
         let mut keys: Vec<&str> = first_uses.map(|entry| self.key(entry)).collect();
-        keys.sort_unstable();
+        #[expect(
+            clippy::stable_sort_primitive,
+            reason = "it finds the long ascending runs of numbered keys"
+        )]
+        keys.sort();
         keys
     }
 
@@ -205,12 +214,12 @@ impl Ledger {
 
     /// Returns the version that replica read `number` returned, if any.
     pub fn version(&self, number: u32) -> Option<&str> {
-        self.asides.get(&number)?.version.map(|version| self.words.str(version))
+        self.asides.get(number as usize)?.version.map(|version| self.words.str(version))
     }
 
     /// Returns why operation `number` ended as `fail` or `info`, if recorded.
     pub fn error(&self, number: u32) -> Option<&str> {
-        self.asides.get(&number)?.error.map(|error| self.words.str(error))
+        self.asides.get(number as usize)?.error.map(|error| self.words.str(error))
     }
 
     /// Returns how many nanoseconds before its invocation operation `number` was due; 0 if it was due at
@@ -222,7 +231,7 @@ impl Ledger {
     /// Builds the full operation with this number.
     pub fn operation(&self, number: u32) -> Operation {
         let entry = self.entry(number);
-        let aside = self.asides.get(&number).copied().unwrap_or_default();
+        let aside = self.asides.get(number as usize).copied().unwrap_or_default();
         let text = |text: Option<Text>| text.map(|text| self.words.str(text).to_owned());
         Operation {
             process: entry.process,
@@ -345,7 +354,9 @@ impl Ledger {
 
     pub(crate) fn add_aside(&mut self, number: u32, aside: Aside) {
         if aside != Aside::default() {
-            self.asides.insert(number, aside);
+            let index = number as usize;
+            self.asides.resize(self.asides.len().max(index + 1), Aside::default());
+            self.asides[index] = aside;
         }
     }
 }
