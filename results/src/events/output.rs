@@ -82,7 +82,7 @@ impl RunEvents<'_> {
                 node: operation.node.clone().unwrap_or_default(),
                 track: Track::Operation,
                 class: "",
-                label: format!("{name} {key} {}", wording::operation(operation)).trim().to_owned(),
+                label: format!("{name} {key} {}", wording::operation(&operation)).trim().to_owned(),
                 window: Window {
                     from: operation.began.cast_signed(),
                     to: operation.ended.map_or(last, u64::cast_signed),

@@ -118,10 +118,7 @@ impl RunEvents<'_> {
     }
 
     /// Returns the time and the operations that `filter` selects, each with its name in the counterexample.
-    pub(super) fn select<'a>(
-        &'a self,
-        filter: &'a Filter,
-    ) -> (Window, Vec<(&'a str, &'a Operation)>) {
+    pub(super) fn select<'a>(&'a self, filter: &'a Filter) -> (Window, Vec<(&'a str, Operation)>) {
         let mut window = filter.counterexample.as_ref().and_then(|it| self.window_of(it));
         let context = filter.counterexample.as_ref().and_then(|it| self.context_of(it));
         let mut witness = filter.counterexample.as_ref().map_or_default(named);
@@ -129,17 +126,19 @@ impl RunEvents<'_> {
             witness.push(addition);
         }
         let mut operations = Vec::new();
-        for operation in self.history.operations() {
+        for operation in self.history.operation_refs() {
             let name = witness
                 .iter()
-                .find(|(_, it)| it.invoked == operation.invoked)
+                .find(|(_, it)| it.invoked == operation.invoked())
                 .map(|(name, _)| *name);
             let is_selected = if filter.key.is_some() {
-                operation.key == filter.key
+                operation.key() == filter.key.as_deref()
             } else {
                 filter.all_operations
             };
-            operations.extend(name.or(is_selected.then_some("")).map(|name| (name, operation)));
+            operations.extend(
+                name.or(is_selected.then_some("")).map(|name| (name, operation.to_operation())),
+            );
         }
         if let (None, Some(_), Some((_, first))) = (window, &filter.key, operations.first()) {
             let last =
@@ -154,7 +153,7 @@ impl RunEvents<'_> {
         &self,
         filter: &Filter,
         window: Window,
-        operations: &[(&str, &Operation)],
+        operations: &[(&str, Operation)],
     ) -> impl Iterator<Item = Event> {
         let (mut events, mut explaining) = (self.changes.clone(), Vec::new());
         for (name, operation) in operations {

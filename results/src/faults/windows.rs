@@ -15,7 +15,7 @@ pub(crate) struct Phase {
 
 /// Returns the time of the last event, in nanoseconds since the run began.
 pub(crate) fn last_moment(history: &History) -> u64 {
-    history.events().last().map_or(0, |event| event.time)
+    history.ended_at()
 }
 
 /// Returns the phases of a run, in order.

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use askama::Template;
-use checker::{History, Outcome};
+use checker::{Ended, History};
 
 use crate::RunDirectory;
 use crate::events::message_shape;
@@ -59,10 +59,10 @@ impl<'a> Diagnostics<'a> {
 
 fn error_groups(history: &History) -> Vec<ErrorGroup<'_>> {
     let (mut groups, mut indices) = (Vec::new(), BTreeMap::<String, usize>::new());
-    for operation in history.operations() {
-        let Some(example) = &operation.error else { continue };
-        let outcome = if operation.outcome == Outcome::Fail { "fail" } else { "info" };
-        let time = operation.ended.unwrap_or(operation.began);
+    for operation in history.operation_refs() {
+        let Some(example) = operation.error() else { continue };
+        let outcome = if operation.outcome() == Ended::Fail { "fail" } else { "info" };
+        let time = operation.ended().unwrap_or(operation.began());
         let index = *indices.entry(message_shape(example) + outcome).or_insert(groups.len());
         if index == groups.len() {
             groups.push(ErrorGroup {
@@ -77,7 +77,7 @@ fn error_groups(history: &History) -> Vec<ErrorGroup<'_>> {
         let group = &mut groups[index];
         (group.count, group.first, group.last) =
             (group.count + 1, group.first.min(time), group.last.max(time));
-        if let Some(node) = operation.node.as_deref()
+        if let Some(node) = operation.node()
             && let Err(at) = group.nodes.binary_search(&node)
         {
             group.nodes.insert(at, node);

@@ -1,5 +1,7 @@
 //! Reads and encodes the files from which reports are rendered.
 
+use std::fs::File;
+use std::io::BufReader;
 use std::path::Path;
 
 use checker::{History, HistoryError};
@@ -7,7 +9,7 @@ use serde::Serialize;
 
 use super::junit::JunitError;
 use super::latency_log::LatencyLogError;
-use crate::directory::{DirectoryError, read};
+use crate::directory::{DirectoryError, read, refused};
 
 /// An error while reading or writing the files of a run. The message continues "failed to …".
 #[derive(Debug, thiserror::Error)]
@@ -44,9 +46,13 @@ pub enum RenderError {
 
 /// Reads the history at `path`.
 pub fn load_history(path: &Path) -> Result<History, RenderError> {
-    let bytes = read(path)?;
-    History::parse(bytes.as_slice())
-        .map_err(|source| RenderError::History { path: path.display().to_string(), source })
+    let file = File::open(path).map_err(|source| refused("read", path, source))?;
+    History::parse(BufReader::new(decoding::decode(file))).map_err(|error| match error {
+        HistoryError::Read { source, .. } if source.raw_os_error().is_some() => {
+            refused("read", path, source).into()
+        }
+        source => RenderError::History { path: path.display().to_string(), source },
+    })
 }
 
 pub(crate) fn load<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, RenderError> {

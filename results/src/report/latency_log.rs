@@ -18,6 +18,7 @@
 //!
 //! Source: HistogramLogWriter of HdrHistogram (Gil Tene), log format 1.3.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{Duration, SystemTime};
@@ -58,23 +59,24 @@ impl LatencyLog {
         let last = windows::last_moment(history);
         let estimates = estimates::of_history(history);
         let unmeasured = Unmeasured::of_history(history, &estimates);
-        let samples: Vec<_> = estimates::measured(history).chain(estimates).collect();
-        let mut by_tag = BTreeMap::<(u64, [&str; 3]), Vec<(u64, u64)>>::new();
-        for sample in &samples {
-            let workload: &str = &sample.workload;
+        let mut by_tag = BTreeMap::<(u64, Cow<'_, str>, [&str; 2]), Vec<(u64, u64)>>::new();
+        for sample in estimates::measured(history).chain(estimates) {
             let function = sample.function.map_or("shed", Function::name);
             let is_by_fault = !faults.is_empty() && sample.function != Some(&Function::ReadReplica);
             let kinds = is_by_fault.then(|| in_force(&faults, sample.due, last));
-            let by_fault = kinds.into_iter().flatten().map(|kind| [workload, "fault", kind]);
-            let by_basis =
-                (sample.basis != Basis::Measured).then_some([workload, estimates::TAG, ""]);
-            let general = [[""; 3], [workload, "", ""], [workload, function, ""]];
+            let by_fault = kinds.into_iter().flatten().map(|kind| ["fault", kind]);
+            let by_basis = (sample.basis != Basis::Measured).then_some([estimates::TAG, ""]);
+            let details = by_fault.chain(by_basis).chain([["", ""], [function, ""]]);
+            let of_workload = details.map(|detail| (sample.workload.clone(), detail));
             let second = sample.due.saturating_add(sample.latency) / SECOND;
-            for parts in by_fault.chain(by_basis).chain(general) {
-                by_tag.entry((second, parts)).or_default().push((sample.latency, sample.count));
+            for (workload, detail) in of_workload.chain([(Cow::default(), ["", ""])]) {
+                let latencies = by_tag.entry((second, workload, detail)).or_default();
+                latencies.push((sample.latency, sample.count));
             }
         }
-        let tagged = by_tag.into_iter().map(|((second, parts), all)| ((second, tag(&parts)), all));
+        let tagged = by_tag.into_iter().map(|((second, workload, [group, name]), all)| {
+            ((second, tag(&[&workload, group, name])), all)
+        });
         LatencyLog { intervals: tagged.collect(), unmeasured }
     }
 

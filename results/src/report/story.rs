@@ -3,9 +3,9 @@
 //! A story is built backwards from one delivery. Each step is a recorded event, and none is inferred, because the
 //! store may have only counted others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use checker::{Function, History, Operation, Value};
+use checker::{Function, History, Operation, OperationRef, Value};
 use itertools::Itertools as _;
 
 use crate::events::counterexample::lanes::Lanes;
@@ -71,8 +71,13 @@ struct Delivery<'a> {
 pub(super) fn stories(history: &History, run: &RunEvents<'_>) -> Vec<Story> {
     let mut outages = run.spans(Window { from: 0, to: i64::MAX });
     outages.retain(|it| it.track != Track::Leader && it.class != "up");
-    let updates = history.operations().iter().filter(|it| it.is_update() && it.may_have_happened());
-    let updates = updates.into_group_map_by(|it| it.key.as_deref());
+    let keys: BTreeSet<_> = run.store_events().iter().filter_map(|it| it.key.as_deref()).collect();
+    let updates = history.operation_refs().filter(|it| {
+        it.is_update()
+            && it.entry().may_have_happened()
+            && it.key().is_some_and(|key| keys.contains(key))
+    });
+    let updates = updates.into_group_map_by(|it| it.key());
     let story = |&(mechanism, name, explanation): &(Mechanism, &str, &str)| {
         let mut by_key_and_peer = BTreeMap::<_, Vec<&StoreEvent>>::new();
         let candidates =
@@ -91,13 +96,13 @@ pub(super) fn stories(history: &History, run: &RunEvents<'_>) -> Vec<Story> {
 }
 
 /// Whether `outage` can have kept one of a key's `updates` from its replica, or have taken it away.
-fn can_explain_repair(outage: &Span, updates: &[&Operation]) -> bool {
+fn can_explain_repair(outage: &Span, updates: &[OperationRef<'_>]) -> bool {
     let Window { from, to } = outage.window;
     // A node that was unreachable has kept what it had, and only misses what was sent meanwhile.
     let may_lose_data = !["paused", "pause", "partition"].contains(&outage.class);
     updates.iter().any(|it| {
-        let is_overlapping = it.ended.is_none_or(|end| end.cast_signed() >= from);
-        it.began.cast_signed() <= to && (is_overlapping || may_lose_data)
+        let is_overlapping = it.ended().is_none_or(|end| end.cast_signed() >= from);
+        it.began().cast_signed() <= to && (is_overlapping || may_lose_data)
     })
 }
 
@@ -106,7 +111,7 @@ impl<'a> Delivery<'a> {
     fn of(
         event: &'a StoreEvent,
         before: &[&'a StoreEvent],
-        updates: &[&Operation],
+        updates: &[OperationRef<'_>],
         outages: &'a [Span],
     ) -> Option<Delivery<'a>> {
         let replica = event.peer.as_deref().filter(|it| *it != event.node)?;
@@ -150,8 +155,8 @@ impl<'a> Delivery<'a> {
         run: &RunEvents<'_>,
     ) -> Story {
         let Delivery { key, replica, .. } = *self;
-        let operations: Vec<&Operation> =
-            history.operations().iter().filter(|it| it.key.as_deref() == Some(key)).collect();
+        let operations = history.operations_on(Some(key));
+        let operations: Vec<&Operation> = operations.iter().collect();
         let write = self.missed_write(&operations, run);
         let trace = write.and_then(|it| run.request_trace(it));
         let events = self.events(run);

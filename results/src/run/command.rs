@@ -39,7 +39,7 @@ impl CommandResult {
         Some(CommandResult {
             line: exit.command,
             exit_code: exit.code,
-            is_alone: history.operations().is_empty(),
+            is_alone: history.ledger().entries().is_empty(),
             has_other_result: findings.iter().any(is_other_result),
         })
     }

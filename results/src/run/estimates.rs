@@ -12,7 +12,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use checker::{Function, History, Operation, Outcome};
+use checker::{Ended, Function, History, OperationRef};
 
 use crate::faults::windows;
 use crate::latency::unmeasured::Unmeasured;
@@ -46,12 +46,12 @@ pub fn reports_no_reply(error: &str) -> bool {
 impl Unmeasured {
     /// Counts the operations of a run with these `estimates`.
     pub(crate) fn of_history(history: &History, estimates: &[Sample<'_>]) -> Unmeasured {
-        let calls = history.operations().iter().filter(|it| it.f != Function::ReadReplica);
+        let calls = history.operation_refs().filter(|it| it.is_coordinated());
         let add = |sum: u64, sample: &Sample<'_>| sum.saturating_add(sample.count);
         Unmeasured {
             estimated: estimates.iter().fold(0, add),
             lower_bounds: estimates.iter().filter(|it| it.basis == Basis::LowerBound).fold(0, add),
-            refused: calls.filter(|it| !it.is_ok() && !is_unanswered(it)).count() as u64,
+            refused: calls.filter(|it| !it.is_ok() && !is_unanswered(*it)).count() as u64,
         }
     }
 }
@@ -78,7 +78,7 @@ pub(crate) struct Sample<'h> {
 
 /// Returns the latencies of the operations that ended `ok`.
 pub(crate) fn measured(history: &History) -> impl Iterator<Item = Sample<'_>> {
-    history.operations().iter().filter_map(|it| Some(Sample::of(it, latency(it)?, Basis::Measured)))
+    history.operation_refs().filter_map(|it| Some(Sample::of(it, latency(it)?, Basis::Measured)))
 }
 
 /// Returns estimates for the operations of a run that got no reply or were shed.
@@ -86,20 +86,21 @@ pub(crate) fn of_history(history: &History) -> Vec<Sample<'_>> {
     let answers = Answers::of(history);
     let mut samples = Vec::new();
     for (operation, gave_up) in stalled(history) {
-        let (end, basis) = answers.first_since(gave_up, operation.node.as_slice());
+        let (end, basis) = answers.first_since(gave_up, operation.node().as_slice());
         samples.push(Sample::of(operation, end.saturating_sub(due(operation)), basis));
     }
     for group in load::arrivals(history).iter().filter(|it| !it.shed.is_empty()) {
-        let is_in_group = |it: &&Operation| {
-            wording::workload(it) == group.keyspace && is_among(it.node.as_ref(), &group.nodes)
+        let is_in_group = |it: &OperationRef<'_>| {
+            wording::workload_of_key(it.key()) == group.keyspace
+                && is_among(it.node(), &group.nodes)
         };
-        let mut sent: Vec<&Operation> = history.operations().iter().filter(is_in_group).collect();
-        sent.sort_by_key(|it| due(it));
+        let mut sent: Vec<_> = history.operation_refs().filter(is_in_group).collect();
+        sent.sort_by_key(|it| due(*it));
         for (moment, count) in group.shed().filter(|it| it.0 <= answers.end && it.1 > 0) {
             // The schedule is a queue: operations are shed when a client takes one that was due after them.
             let interval_end = moment.saturating_add(HALF_SHED_INTERVAL_NS);
-            let successor = sent.get(sent.partition_point(|it| due(it) < interval_end));
-            let gave_up = successor.or(sent.last()).map_or(0, |it| it.began).max(interval_end);
+            let successor = sent.get(sent.partition_point(|it| due(*it) < interval_end));
+            let gave_up = successor.or(sent.last()).map_or(0, |it| it.began()).max(interval_end);
             let (end, basis) = answers.first_since(gave_up, &group.nodes);
             samples.push(Sample {
                 workload: group.keyspace.clone().into(),
@@ -115,15 +116,18 @@ pub(crate) fn of_history(history: &History) -> Vec<Sample<'_>> {
 }
 
 /// Returns each unanswered operation, with the time of the last timeout of its stall.
-fn stalled(history: &History) -> Vec<(&Operation, u64)> {
-    let ended = |operation: &Operation| operation.ended.unwrap_or(u64::MAX);
-    let mut calls: Vec<&Operation> =
-        history.operations().iter().filter(|it| it.f != Function::ReadReplica).collect();
-    calls.sort_by_key(|it| ended(it));
+fn stalled(history: &History) -> Vec<(OperationRef<'_>, u64)> {
+    let ended = |operation: OperationRef<'_>| operation.ended().unwrap_or(u64::MAX);
+    let mut calls: Vec<_> = history.operation_refs().filter(|it| it.is_coordinated()).collect();
+    calls.sort_by_key(|it| ended(*it));
     let mut last_timeouts = BTreeMap::new();
     let mut stalled = Vec::new();
     for call in calls.into_iter().rev() {
-        let lane = (&call.node, wording::workload(call), is_read_only(call));
+        let is_read = match call.f() {
+            Function::Txn => is_read_only(&call.to_operation()),
+            f => *f == Function::Read,
+        };
+        let lane = (call.node(), wording::workload_of_key(call.key()), is_read);
         if is_unanswered(call) {
             stalled.push((call, *last_timeouts.entry(lane).or_insert_with(|| ended(call))));
         } else {
@@ -134,10 +138,10 @@ fn stalled(history: &History) -> Vec<(&Operation, u64)> {
 }
 
 impl Sample<'_> {
-    fn of(operation: &Operation, latency: u64, basis: Basis) -> Sample<'_> {
+    fn of(operation: OperationRef<'_>, latency: u64, basis: Basis) -> Sample<'_> {
         Sample {
-            workload: wording::workload(operation).into(),
-            function: Some(&operation.f),
+            workload: wording::workload_of_key(operation.key()).into(),
+            function: Some(operation.f()),
             due: due(operation),
             latency,
             count: 1,
@@ -148,7 +152,7 @@ impl Sample<'_> {
 
 /// The times at which each node answered, ascending.
 struct Answers<'h> {
-    by_node: BTreeMap<Option<&'h String>, Vec<u64>>,
+    by_node: BTreeMap<Option<&'h str>, Vec<u64>>,
     /// The end of the history.
     end: u64,
 }
@@ -156,8 +160,8 @@ struct Answers<'h> {
 impl Answers<'_> {
     fn of(history: &History) -> Answers<'_> {
         let mut by_node = BTreeMap::<_, Vec<u64>>::new();
-        for operation in history.operations().iter().filter(|it| !is_unanswered(it)) {
-            by_node.entry(operation.node.as_ref()).or_default().extend(operation.ended);
+        for operation in history.operation_refs().filter(|it| !is_unanswered(*it)) {
+            by_node.entry(operation.node()).or_default().extend(operation.ended());
         }
         for times in by_node.values_mut() {
             times.sort_unstable();
@@ -166,7 +170,7 @@ impl Answers<'_> {
     }
 
     /// Returns the first answer of one of `nodes` at or after `moment`, or else the end of the history.
-    fn first_since(&self, moment: u64, nodes: &[String]) -> (u64, Basis) {
+    fn first_since(&self, moment: u64, nodes: &[impl AsRef<str>]) -> (u64, Basis) {
         let of_nodes = self.by_node.iter().filter(|(node, _)| is_among(**node, nodes));
         let firsts =
             of_nodes.filter_map(|(_, times)| times.get(times.partition_point(|it| *it < moment)));
@@ -175,14 +179,14 @@ impl Answers<'_> {
 }
 
 /// Whether `node` is one of `nodes`. A history that names no nodes means any.
-fn is_among(node: Option<&String>, nodes: &[String]) -> bool {
-    nodes.is_empty() || node.is_none_or(|node| nodes.contains(node))
+fn is_among(node: Option<&str>, nodes: &[impl AsRef<str>]) -> bool {
+    nodes.is_empty() || node.is_none_or(|node| nodes.iter().any(|it| it.as_ref() == node))
 }
 
 /// A read that timed out is recorded as `fail`, so only its message distinguishes it from a refusal.
-fn is_unanswered(operation: &Operation) -> bool {
-    if operation.outcome == Outcome::Fail {
-        operation.error.as_deref().is_some_and(reports_no_reply)
+fn is_unanswered(operation: OperationRef<'_>) -> bool {
+    if operation.outcome() == Ended::Fail {
+        operation.error().is_some_and(reports_no_reply)
     } else {
         !operation.is_ok()
     }

@@ -50,19 +50,19 @@ impl Exercised {
         let end =
             windows::phases(history).into_iter().find(is_final).map_or(u64::MAX, |it| it.begin);
         let mut has_served = BTreeMap::<Option<&str>, bool>::new();
-        for operation in history.operations().iter().filter(|it| it.began < end) {
-            *has_served.entry(operation.node.as_deref()).or_default() |= operation.is_ok();
+        for operation in history.operation_refs().filter(|it| it.began() < end) {
+            *has_served.entry(operation.node()).or_default() |= operation.is_ok();
             exercised.abandoned += u64::from(operation.is_abandoned());
-            let next = periods.get(periods.partition_point(|it| it.end <= operation.began));
-            if let Some(period) = next.filter(|it| it.contains(&operation.began)) {
-                let is_in_time = operation.ended.is_some_and(|ended| ended <= period.end);
+            let next = periods.get(periods.partition_point(|it| it.end <= operation.began()));
+            if let Some(period) = next.filter(|it| it.contains(&operation.began())) {
+                let is_in_time = operation.ended().is_some_and(|ended| ended <= period.end);
                 exercised.sent_during_faults += 1;
                 exercised.ok_during_faults += u64::from(operation.is_ok() && is_in_time);
             }
         }
         // Test programs choose their nodes, and so does an application for its HTTP requests.
-        let is_indirect = history.operations().iter().any(|it| match it.f.name() {
-            "request" => it.key.as_deref().is_some_and(|key| key.contains(":/")),
+        let is_indirect = history.operation_refs().any(|it| match it.f().name() {
+            "request" => it.key().is_some_and(|key| key.contains(":/")),
             name => name == "run",
         });
         exercised.traffic_observed = !is_indirect && has_served.keys().any(Option::is_some);

@@ -52,10 +52,11 @@ impl Series {
         let width = bucket_width(last);
         let mut buckets =
             vec![(Counts::default(), Vec::<(u64, u64)>::new()); (last / width) as usize + 1];
-        let operations = history.operations().iter().filter(|it| wording::workload(it) == workload);
+        let operations =
+            history.operation_refs().filter(|it| wording::workload_of_key(it.key()) == workload);
         for operation in operations.filter(|it| it.is_coordinated()) {
-            let at = (operation.ended.unwrap_or(operation.began) / width) as usize;
-            buckets[at].0.add(&operation.outcome);
+            let at = (operation.ended().unwrap_or(operation.began()) / width) as usize;
+            buckets[at].0.add(operation.outcome());
         }
         let samples = estimates::measured(history).chain(estimates::of_history(history));
         for sample in samples.filter(|it| it.workload == workload) {

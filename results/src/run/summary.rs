@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use checker::{
-    FaultWindow, Finding, Function, History, Operation, Outcome, Starvation, Verdict, WaiverSyntax,
+    Ended, FaultWindow, Finding, Function, History, OperationRef, Starvation, Verdict, WaiverSyntax,
 };
 use serde::{Deserialize, Serialize};
 
@@ -144,11 +144,11 @@ pub(super) fn is_zero(number: &u64) -> bool {
 
 impl Counts {
     /// Adds an operation with this outcome.
-    pub(crate) fn add(&mut self, outcome: &Outcome) {
+    pub(crate) fn add(&mut self, outcome: Ended) {
         match outcome {
-            Outcome::Ok(_) => self.ok += 1,
-            Outcome::Fail => self.fail += 1,
-            Outcome::Info => self.info += 1,
+            Ended::Ok => self.ok += 1,
+            Ended::Fail => self.fail += 1,
+            Ended::Info => self.info += 1,
         }
     }
 
@@ -170,8 +170,8 @@ impl Summary {
     /// Computes the summary of a run.
     pub fn new(info: &RunInfo, history: &History, findings: &[Finding]) -> Summary {
         let last = windows::last_moment(history);
-        let operations = counts(history.operations());
-        let mut latencies: Vec<u64> = history.operations().iter().filter_map(latency).collect();
+        let operations = counts(history.operation_refs());
+        let mut latencies: Vec<u64> = history.operation_refs().filter_map(latency).collect();
         Summary {
             run: info.clone(),
             verdict: Verdict::worst(findings.iter().map(Finding::verdict)),
@@ -240,9 +240,9 @@ impl Summary {
     }
 }
 
-fn counts<'a>(operations: impl IntoIterator<Item = &'a Operation>) -> Counts {
+fn counts<'a>(operations: impl IntoIterator<Item = OperationRef<'a>>) -> Counts {
     let mut counts = Counts::default();
-    operations.into_iter().for_each(|operation| counts.add(&operation.outcome));
+    operations.into_iter().for_each(|operation| counts.add(operation.outcome()));
     counts
 }
 
@@ -256,8 +256,9 @@ fn per_second(count: u64, nanoseconds: u64) -> f64 {
 
 fn phases(history: &History) -> Vec<PhaseSummary> {
     let summary = |phase: windows::Phase| {
-        let within = |operation: &&Operation| (phase.begin..phase.end).contains(&due(operation));
-        let operations = counts(history.operations().iter().filter(within));
+        let within =
+            |operation: &OperationRef<'_>| (phase.begin..phase.end).contains(&due(*operation));
+        let operations = counts(history.operation_refs().filter(within));
         PhaseSummary {
             begin_ms: phase.begin / 1_000_000,
             end_ms: phase.end / 1_000_000,
@@ -271,8 +272,8 @@ fn phases(history: &History) -> Vec<PhaseSummary> {
 
 fn workloads(history: &History) -> BTreeMap<String, WorkloadSummary> {
     let mut measured = BTreeMap::<(&str, &Function), Measured>::new();
-    for operation in history.operations() {
-        let of = (wording::workload(operation), &operation.f);
+    for operation in history.operation_refs() {
+        let of = (wording::workload_of_key(operation.key()), operation.f());
         measured.entry(of).or_default().add(operation);
     }
     let mut workloads = BTreeMap::<String, WorkloadSummary>::new();

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::notes::Arrivals;
-use checker::{FaultWindow, Function, History};
+use checker::{FaultWindow, History};
 
 use crate::faults::windows;
 use crate::run::measured::{Measured, due};
@@ -24,10 +24,10 @@ pub(crate) fn under_faults(
 ) -> BTreeMap<String, BTreeMap<String, FunctionSummary>> {
     let (faults, last) = (history.faults(), windows::last_moment(history));
     let mut measured = BTreeMap::<(&str, &str), Measured>::new();
-    let calls = history.operations().iter().filter(|it| it.f != Function::ReadReplica);
+    let calls = history.operation_refs().filter(|it| it.is_coordinated());
     for operation in calls.filter(|_| !faults.is_empty()) {
         for kind in in_force(&faults, due(operation), last) {
-            let of = (wording::workload(operation), kind);
+            let of = (wording::workload_of_key(operation.key()), kind);
             measured.entry(of).or_default().add(operation);
         }
     }

@@ -16,7 +16,12 @@ const OPERATION_CHARS: usize = 100;
 
 /// Returns the workload of an operation. It is named like its keyspace, the part of the key before the colon.
 pub(crate) fn workload(operation: &Operation) -> &str {
-    let key = operation.key.as_deref().unwrap_or_default();
+    workload_of_key(operation.key.as_deref())
+}
+
+/// Returns the [`workload`] of the operations on `key`.
+pub(crate) fn workload_of_key(key: Option<&str>) -> &str {
+    let key = key.unwrap_or_default();
     match key.split_once(':') {
         Some((keyspace, _)) => keyspace,
         None if key.is_empty() => "other",

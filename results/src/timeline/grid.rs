@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use checker::{FaultWindow, Operation};
+use checker::{FaultWindow, Operation, OperationRef};
 use itertools::Itertools as _;
 
 use super::nemesis::{self, Rule};
@@ -26,7 +26,7 @@ const TICK_EVERY: usize = 5;
 /// What all windows of a page draw from.
 pub(super) struct Source<'a> {
     /// The operations that the page is about, by invocation.
-    pub(super) operations: &'a [&'a Operation],
+    pub(super) operations: &'a [OperationRef<'a>],
     pub(super) faults: &'a [FaultWindow],
     pub(super) rules: &'a [Rule],
     pub(super) roles: &'a Roles,
@@ -65,16 +65,16 @@ impl Source<'_> {
     /// Returns the time from the first operation of `range` until the next one after it. The first operation of all
     /// stands for the beginning of the run.
     pub(super) fn times(&self, range: &Range<usize>) -> Range<u64> {
-        let begin = if range.start == 0 { 0 } else { self.operations[range.start].began };
-        begin..self.operations.get(range.end).map_or(u64::MAX, |next| next.began)
+        let begin = if range.start == 0 { 0 } else { self.operations[range.start].began() };
+        begin..self.operations.get(range.end).map_or(u64::MAX, |next| next.began())
     }
 
     /// Places the operations, faults and phases of `window`.
     pub(super) fn grid(&self, window: &Window) -> Grid {
         let drawn = window.in_flight.iter().copied().chain(window.begun.clone());
-        let drawn: Vec<&Operation> = drawn.map(|at| self.operations[at]).collect();
+        let drawn: Vec<Operation> = drawn.map(|at| self.operations[at].to_operation()).collect();
         let (rows, columns) = (self.rows(window, &drawn), columns(&drawn));
-        let tile = |operation: &&Operation| {
+        let tile = |operation: &Operation| {
             let column = columns.partition_point(|(process, _)| *process < operation.process);
             let row = |line: usize| rows.of_line.get(&line).copied();
             let ends = (row(operation.invoked), operation.completed.and_then(row));
@@ -86,9 +86,13 @@ impl Source<'_> {
         Grid { columns, width: width(&tiles), rows: count, tiles, ticks, rules, bands }
     }
 
-    fn rows(&self, window: &Window, drawn: &[&Operation]) -> Rows {
-        let end = self.operations.get(window.begun.end).map_or(usize::MAX, |next| next.invoked);
-        let lines = self.operations[window.begun.start].invoked..end;
+    fn rows(&self, window: &Window, drawn: &[Operation]) -> Rows {
+        let end = self
+            .operations
+            .get(window.begun.end)
+            .copied()
+            .map_or(usize::MAX, OperationRef::invoked);
+        let lines = self.operations[window.begun.start].invoked()..end;
         let events =
             drawn.iter().flat_map(|it| [Some((it.invoked, it.began)), it.completed.zip(it.ended)]);
         let events = events.flatten().filter(|(line, _)| lines.contains(line)).sorted();
@@ -134,7 +138,7 @@ impl Rows {
 }
 
 /// Returns the processes of `drawn` in ascending order, each with its nodes.
-fn columns(drawn: &[&Operation]) -> Vec<(u32, String)> {
+fn columns(drawn: &[Operation]) -> Vec<(u32, String)> {
     let mut nodes = BTreeMap::<u32, BTreeSet<&str>>::new();
     for operation in drawn {
         nodes.entry(operation.process).or_default().extend(operation.node.as_deref());

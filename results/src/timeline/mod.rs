@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use askama::Template;
-use checker::{Finding, History, Operation};
+use checker::{Finding, History, Operation, OperationRef};
 
 pub use self::view::View;
 
@@ -93,7 +93,7 @@ pub fn timeline(
 ) -> Result<String, RenderError> {
     let (is_served, whole) = (view.is_some(), View::default());
     let view = view.unwrap_or(&whole);
-    let operations: Vec<_> = history.operations().iter().filter(|it| view.covers(it)).collect();
+    let operations: Vec<_> = history.operation_refs().filter(|it| view.covers(*it)).collect();
     let faults = history.faults();
     let (rules, witnesses) = (nemesis::rules(history, &faults), Witnesses::of(findings, &faults));
     let source =
@@ -118,9 +118,9 @@ pub fn timeline(
 }
 
 /// Returns the window that begins at `start`, or the last one if no operation begins so late.
-fn requested(operations: &[&Operation], start: view::Start) -> Vec<Range<usize>> {
+fn requested(operations: &[OperationRef<'_>], start: view::Start) -> Vec<Range<usize>> {
     let count = operations.len();
-    let first = operations.partition_point(|it| start.is_after(it));
+    let first = operations.partition_point(|it| start.is_after(*it));
     let first = if first == count { count.saturating_sub(ON_REQUEST) } else { first };
     Vec::from_iter((count > 0).then_some(first..count.min(first + ON_REQUEST)))
 }
@@ -129,10 +129,10 @@ fn requested(operations: &[&Operation], start: view::Start) -> Vec<Range<usize>>
 fn anchors(source: &Source<'_>, history: &History, witnesses: &Witnesses<'_>) -> Vec<usize> {
     let all = source.operations;
     let listed = witnesses.listed.iter().flat_map(|anomaly| &anomaly.operations);
-    let listed = listed.map(|(_, own)| all.partition_point(|it| it.invoked < own.invoked));
+    let listed = listed.map(|(_, own)| all.partition_point(|it| it.invoked() < own.invoked));
     let faults = source.faults.iter().filter_map(|it| Some([Some(it.begin?), it.end]));
     let times = nemesis::crashes(history).map(|crash| crash.time).chain(faults.flatten().flatten());
-    let times = times.map(|time| all.partition_point(|it| it.began < time));
+    let times = times.map(|time| all.partition_point(|it| it.began() < time));
     [0, all.len()].into_iter().chain(listed).chain(times).collect()
 }
 
@@ -185,7 +185,7 @@ impl<'a> Excerpt<'a> {
         let operations = self.source.operations;
         let mut counts = Counts::default();
         let hidden = range.clone().filter(|at| !self.drawn.contains(at));
-        hidden.for_each(|at| counts.add(&operations[at].outcome));
+        hidden.for_each(|at| counts.add(operations[at].outcome()));
         let (span, counted) = (self.span(&range), quantity::counted(counts.total(), "operation"));
         let mut text = format!("Left out, {span}: {counted} ({})", phrases::counts(counts));
         let times = self.source.times(&range);
@@ -198,7 +198,7 @@ impl<'a> Excerpt<'a> {
                 quantity::counted(faults as u64, "fault")
             );
         }
-        let link = |at: usize| view::link(&self.view.key, Some(operations[at].line()));
+        let link = |at: usize| view::link(&self.view.key, Some(operations[at].invoked() + 1));
         Some(Part::Gap { text, links: [range.start, latest].map(link) })
     }
 
@@ -212,7 +212,7 @@ impl<'a> Excerpt<'a> {
     fn links(&self, anomaly: &Listed<'_>, is_served: bool) -> AnomalyLinks {
         let operation = |(name, operation): &(&str, &Operation)| {
             let all = self.source.operations;
-            let at = all.binary_search_by_key(&operation.invoked, |it| it.invoked);
+            let at = all.binary_search_by_key(&operation.invoked, |it| it.invoked());
             let is_here = at.is_ok_and(|at| self.windows.iter().any(|it| it.begun.contains(&at)));
             // The default view has a window around each operation of a listed anomaly.
             let page = if is_here { Some("") } else { is_served.then_some("?") };

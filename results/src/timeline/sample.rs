@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use checker::Operation;
+use checker::OperationRef;
 
 /// Largest number of operations that begin in the windows of a page. As many again may be in flight when these begin.
 pub(super) const BUDGET: usize = 2_000;
@@ -58,12 +58,12 @@ fn merged(anchors: &[usize], radius: usize, count: usize) -> Vec<Range<usize>> {
 }
 
 /// Returns the window of each range. *Requires* ranges that are not empty, in order, and apart.
-pub(super) fn windows(operations: &[&Operation], ranges: Vec<Range<usize>>) -> Vec<Window> {
+pub(super) fn windows(operations: &[OperationRef<'_>], ranges: Vec<Range<usize>>) -> Vec<Window> {
     let room = BUDGET / ranges.len().max(1);
     let (mut open, mut seen) = (Vec::new(), 0);
     let window = |begun: Range<usize>| {
-        let line = operations[begun.start].invoked;
-        let is_open = |at: &usize| operations[*at].completed.is_none_or(|end| end > line);
+        let line = operations[begun.start].invoked();
+        let is_open = |at: &usize| operations[*at].completed().is_none_or(|end| end > line);
         open.retain(is_open);
         open.extend((seen..begun.start).filter(is_open));
         seen = begun.start;

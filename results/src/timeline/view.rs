@@ -1,6 +1,6 @@
 //! The part of a history that a reader asks `schism serve` for: one key, another window, or both.
 
-use checker::Operation;
+use checker::OperationRef;
 
 use crate::text::transaction;
 use crate::text::wording;
@@ -46,23 +46,23 @@ impl View {
     }
 
     /// Whether `operation` uses the key, by itself or in a step of a transaction.
-    pub(super) fn covers(&self, operation: &Operation) -> bool {
+    pub(super) fn covers(&self, operation: OperationRef<'_>) -> bool {
         let key = self.key.as_str();
         // Steps on the key are the last to be left out, so one step is enough.
-        let steps = || transaction::steps(operation, &[key], 1).unwrap_or_default();
+        let steps = || transaction::steps(&operation.to_operation(), &[key], 1).unwrap_or_default();
         key.is_empty()
-            || operation.key.as_deref() == Some(key)
-            || wording::workload(operation) == key
+            || operation.key() == Some(key)
+            || wording::workload_of_key(operation.key()) == key
             || steps().iter().any(|step| step.is_relevant)
     }
 }
 
 impl Start {
     /// Whether `operation` begins before this.
-    pub(super) fn is_after(self, operation: &Operation) -> bool {
+    pub(super) fn is_after(self, operation: OperationRef<'_>) -> bool {
         match self {
-            Start::Line(line) => operation.line() < line,
-            Start::Time(milliseconds) => (operation.began as f64) < milliseconds * 1e6,
+            Start::Line(line) => operation.invoked() + 1 < line,
+            Start::Time(milliseconds) => (operation.began() as f64) < milliseconds * 1e6,
         }
     }
 }

@@ -150,7 +150,7 @@ impl ShrinkOptions {
         };
         let unexpected = known.map_or_default(|known| known.unexpected_findings(&findings));
         let anomalies = matching_anomalies(&findings, &unexpected, &kind);
-        let operations = history.operations().len();
+        let operations = history.ledger().entries().len();
         report(&format!("{kind}: {operations} operations, {}", describe_faults(&plan)));
         let has_scenario =
             plan.script.is_empty() && plan.faults.iter().any(|it| it.act.scenario().is_some());

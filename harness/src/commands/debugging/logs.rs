@@ -125,7 +125,7 @@ impl LogsArguments {
             ensure!(nodes.is_empty(), "there is no node {node}; there are {}", nodes.join(", "));
         }
         if let Some(key) = &self.key {
-            let first_key = history.operations().iter().find_map(|op| op.key.as_deref());
+            let first_key = history.operation_refs().find_map(checker::OperationRef::key);
             let example = first_key.unwrap_or("register:0");
             ensure!(
                 events.has_key(key),

@@ -61,8 +61,8 @@ impl Extent {
         // A node that got no request for this key may still have the update.
         let mut all = BTreeSet::new();
         // Collecting would first sort the names of all operations.
-        all.extend(history.operations().iter().filter_map(|it| it.node.as_ref()));
-        Extent::new(false, &all.into_iter().cloned().collect(), missed_by, returned_by)
+        all.extend(history.operation_refs().filter_map(checker::OperationRef::node));
+        Extent::new(false, &all.into_iter().map(str::to_owned).collect(), missed_by, returned_by)
     }
 
     fn new(

@@ -50,11 +50,13 @@ impl Losses {
         if losses.len() < 2 {
             return Losses::default();
         }
-        let by_key = history.operations().iter().into_group_map_by(|it| &it.key);
+        let by_key = history.operation_refs().into_group_map_by(|it| it.key());
         let mut times = BTreeMap::<Route, Vec<u64>>::new();
         for anomaly in losses {
-            let Some(operations) = by_key.get(&anomaly.key) else { continue };
-            let Some((update, nodes)) = locate(anomaly, operations, history) else { continue };
+            let Some(operations) = by_key.get(&anomaly.key.as_deref()) else { continue };
+            let operations = operations.iter().map(|it| it.to_operation()).collect_vec();
+            let operations = operations.iter().collect_vec();
+            let Some((update, nodes)) = locate(anomaly, &operations, history) else { continue };
             for missing_on in nodes {
                 let is_delete = update.f == Function::Delete;
                 let accepted_by = update.node.clone().unwrap_or_default();

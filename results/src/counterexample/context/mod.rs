@@ -44,8 +44,8 @@ pub struct KeyContext {
 impl KeyContext {
     /// Returns `None` unless the counterexample ends with an observation of a register, a set or siblings.
     pub fn of(anomaly: &Anomaly, history: &History) -> Option<KeyContext> {
-        let operations = history.operations().iter().filter(|it| it.key == anomaly.key);
-        KeyContext::among(anomaly, &operations.collect::<Vec<_>>(), history)
+        let operations = history.operations_on(anomaly.key.as_deref());
+        KeyContext::among(anomaly, &operations.iter().collect::<Vec<_>>(), history)
     }
 
     /// *Requires* that `operations` are those on the anomaly's key.

@@ -176,7 +176,7 @@ impl RunEvents<'_> {
 
     /// Whether an operation or an event of the store has this key.
     pub fn has_key(&self, key: &str) -> bool {
-        self.history.operations().iter().any(|it| it.key.as_deref() == Some(key))
+        self.history.operation_refs().any(|it| it.key() == Some(key))
             || self.store_events().iter().any(|it| it.key.as_deref() == Some(key))
     }
 }

@@ -85,12 +85,12 @@ impl RunEvents<'_> {
     }
 
     fn overlaps_update(&self, operation: &Operation) -> bool {
-        self.history.operations().iter().any(|other| {
-            other.key == operation.key
-                && other.invoked != operation.invoked
-                && other.is_update()
-                && !other.precedes(operation)
-                && !operation.precedes(other)
+        let updates = self.history.operation_refs().filter(|it| it.is_update());
+        let updates = updates.filter(|it| it.key() == operation.key.as_deref());
+        let mut others = updates.filter(|it| it.invoked() != operation.invoked);
+        others.any(|other| {
+            other.entry().returned().is_none_or(|line| line as usize >= operation.invoked)
+                && operation.acknowledged().is_none_or(|line| line >= other.invoked())
         })
     }
 
