@@ -38,6 +38,15 @@ pub trait Client: Send {
     /// Carries out `invocation`, within the timeout that the client was opened with.
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion>;
 
+    /// Queues a read for pipelining, if the client can: the next [`Client::invoke`] sends it. This call must not
+    /// send anything. *Returns* whether the read is queued.
+    ///
+    /// The caller then invokes the queued reads in order, while the client is usable. Each waits for its own reply,
+    /// with the full timeout.
+    fn queue_read(&mut self, _read: &Invocation) -> bool {
+        false
+    }
+
     /// Whether the connection can carry another operation. False once a reply is missing or the
     /// connection is lost, whatever the outcome of the operation: a read that timed out is a
     /// `Fail`, but its late reply must never answer the next request.

@@ -4,6 +4,9 @@
 //! earlier reply is still on its way. So after a missing reply the connection refuses all further
 //! requests, and its owner must open another.
 //!
+//! Requests may be [queued ahead](Connection::queue_ahead) of the calls that wait for their replies. Each such call
+//! is compared with the oldest queued request, so it cannot get the reply to another one.
+//!
 //! The harness must never be slower than the store it measures, so two costs are avoided. Buffers
 //! live as long as the connection. And there is a single timer, because setting one for each
 //! request would be expensive. The timer is reset only when it fires before the deadline of the
@@ -14,9 +17,10 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::time::Duration;
 
+use bytes::{Buf as _, BytesMut};
 use tokio::time::{Instant, Sleep};
 
-use crate::{Endpoint, Reply, RequestError, RespStream};
+use crate::{Endpoint, Reply, RequestError, RespStream, encode_request};
 
 /// A connection to one node.
 pub struct Connection {
@@ -26,6 +30,10 @@ pub struct Connection {
     /// connection.
     sleeper: Pin<Box<Sleep>>,
     broken: bool,
+    /// The encoded requests that were queued ahead, and whose replies no call has waited for yet.
+    ahead: BytesMut,
+    /// The encoding of the current request, for the comparison with `ahead`.
+    encoded: BytesMut,
 }
 
 impl Connection {
@@ -42,6 +50,8 @@ impl Connection {
             timeout,
             sleeper: Box::pin(tokio::time::sleep(timeout)),
             broken: false,
+            ahead: BytesMut::new(),
+            encoded: BytesMut::new(),
         })
     }
 
@@ -53,6 +63,24 @@ impl Connection {
     /// Refuses all further requests, because the last reply was impossible for its request.
     pub fn mark_unusable(&mut self) {
         self.broken = true;
+    }
+
+    /// Queues a request, which the next call sends. The following calls must repeat the queued requests in order, and
+    /// then only wait for their replies, each with the full timeout. Any other request breaks the connection.
+    pub fn queue_ahead(&mut self, arguments: &[impl AsRef<[u8]>]) {
+        encode_request(arguments, &mut self.ahead);
+        self.stream.queue(arguments);
+    }
+
+    /// Removes the oldest request that was queued ahead. *Returns* false if it is not this one.
+    fn take_queued(&mut self, arguments: &[impl AsRef<[u8]>]) -> bool {
+        self.encoded.clear();
+        encode_request(arguments, &mut self.encoded);
+        let is_next = self.ahead.starts_with(&self.encoded);
+        if is_next {
+            self.ahead.advance(self.encoded.len());
+        }
+        is_next
     }
 
     /// Sends a request and returns its reply. An error reply is returned as [`RequestError::Refused`].
@@ -78,8 +106,12 @@ impl Connection {
         if std::mem::replace(&mut self.broken, true) {
             return Err(RequestError::Unsent(ErrorKind::NotConnected));
         }
-        for request in requests {
-            self.stream.queue(request.as_ref());
+        if self.ahead.is_empty() {
+            for request in requests {
+                self.stream.queue(request.as_ref());
+            }
+        } else if !requests.iter().all(|request| self.take_queued(request.as_ref())) {
+            return Err(RequestError::Unsent(ErrorKind::InvalidInput));
         }
         let (deadline, queued) = (Instant::now() + self.timeout, self.stream.unsent_bytes());
         for _ in requests {
@@ -91,7 +123,7 @@ impl Connection {
             })?);
         }
         // A server may refuse a request before it has all of it.
-        self.broken = self.stream.unsent_bytes() > 0;
+        self.broken = self.stream.unsent_bytes() > self.ahead.len();
         Ok(())
     }
 

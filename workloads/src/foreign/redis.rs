@@ -90,6 +90,18 @@ impl Client for RedisClient {
         })
     }
 
+    fn queue_read(&mut self, read: &Invocation) -> bool {
+        let is_ordinary = read.f == Function::Read && self.is_primary;
+        if !is_ordinary && read.f != Function::ReadReplica {
+            return false;
+        }
+        self.connection.queue_ahead(&read_request(&read.key, self.has_sets));
+        if is_ordinary {
+            self.connection.queue_ahead(&["ROLE"]);
+        }
+        true
+    }
+
     fn is_usable(&self) -> bool {
         self.connection.is_usable() && !self.is_elsewhere
     }

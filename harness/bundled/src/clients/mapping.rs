@@ -22,6 +22,11 @@ pub(super) trait RespMapping: Clone + Send + Sync + 'static {
         connection: &mut Connection,
         invocation: &Invocation,
     ) -> impl Future<Output = Result<Answer, FailedStep>> + Send;
+
+    /// Returns the command that carries out `f` with the key as its only argument, if `f` is such a read.
+    fn read_command(_f: &Function) -> Option<&'static str> {
+        None
+    }
 }
 
 /// The step of an operation that failed.
@@ -75,6 +80,12 @@ impl<M: RespMapping> Client for RespClient<M> {
         })
     }
 
+    fn queue_read(&mut self, read: &Invocation) -> bool {
+        let Some(command) = M::read_command(&read.f) else { return false };
+        self.connection.queue_ahead(&[command, &read.key]);
+        true
+    }
+
     fn is_usable(&self) -> bool {
         self.connection.is_usable()
     }
@@ -84,6 +95,15 @@ impl<M: RespMapping> Client for RespClient<M> {
 pub(super) fn unsupported(f: &Function) -> FailedStep {
     let reply = format!("ERR this workload has no operation {f:?}");
     FailedStep::PriorRead(RequestError::Refused(reply))
+}
+
+/// Returns the command of [`read_replica`] for a replica read, and `ordinary` for an ordinary one.
+pub(super) fn read_command(f: &Function, ordinary: &'static str) -> Option<&'static str> {
+    match f {
+        Function::Read => Some(ordinary),
+        Function::ReadReplica => Some("KV.REPLICA"),
+        _ => None,
+    }
 }
 
 /// Reads the connected node's local copy of a key, without a quorum. Returns its values and their version.

@@ -21,7 +21,7 @@ use workloads::elements::integer;
 use workloads::request_error::{RequestError, unexpected_reply};
 use workloads::{ClientOptions, Invocation, filler};
 
-use super::mapping::{FailedStep, RespMapping, read_replica, unsupported};
+use super::mapping::{FailedStep, RespMapping, read_command, read_replica, unsupported};
 
 /// A time to live in seconds that outlasts every run, even with skewed clocks.
 pub(super) const CENTURY_SECONDS: &str = "3155760000";
@@ -45,6 +45,10 @@ impl RegisterMapping {
 }
 
 impl RespMapping for RegisterMapping {
+    fn read_command(f: &Function) -> Option<&'static str> {
+        read_command(f, "GET")
+    }
+
     async fn execute(
         &mut self,
         connection: &mut Connection,

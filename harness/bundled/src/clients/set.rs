@@ -16,8 +16,8 @@ use workloads::connection::Connection;
 use workloads::{Adds, ClientOptions, Invocation, elements};
 
 use super::mapping::{
-    FailedStep, RespMapping, read_replica, read_siblings, union_of_siblings, unsupported,
-    write_with_context,
+    FailedStep, RespMapping, read_command, read_replica, read_siblings, union_of_siblings,
+    unsupported, write_with_context,
 };
 
 /// An add whose element is a multiple of this always reads first. That merges the siblings, so they do not pile up.
@@ -34,6 +34,10 @@ pub(super) struct SetMapping {
 }
 
 impl RespMapping for SetMapping {
+    fn read_command(f: &Function) -> Option<&'static str> {
+        read_command(f, "KV.GET")
+    }
+
     async fn execute(
         &mut self,
         connection: &mut Connection,

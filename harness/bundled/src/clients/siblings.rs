@@ -21,7 +21,8 @@ use workloads::connection::Connection;
 use workloads::elements::integer;
 
 use super::mapping::{
-    FailedStep, RespMapping, read_replica, read_siblings, unsupported, write_with_context,
+    FailedStep, RespMapping, read_command, read_replica, read_siblings, unsupported,
+    write_with_context,
 };
 
 /// Maps operations to the requests above. Each `Answer` is a value, plus a version for `read-replica` only.
@@ -29,6 +30,10 @@ use super::mapping::{
 pub(super) struct MvRegisterMapping;
 
 impl RespMapping for MvRegisterMapping {
+    fn read_command(f: &Function) -> Option<&'static str> {
+        read_command(f, "KV.GET")
+    }
+
     async fn execute(
         &mut self,
         connection: &mut Connection,

@@ -82,6 +82,40 @@ fn ok(value: Value) -> Completion {
     Completion::Ok(value, None)
 }
 
+#[tokio::test]
+async fn queued_reads_are_sent_once_and_answered_as_single_ones_are() {
+    for spec in [register(), set(), mv_register()] {
+        let fake = Fake::start(|_, words| match (words[0].as_str(), &words[1][2..]) {
+            (_, "2") => say("-NOTREPLICA\r\n"),
+            ("GET", number) => say(&format!("$1\r\n{number}\r\n")),
+            (_, number) => say(&format!("*2\r\n$1\r\nv\r\n*1\r\n$1\r\n{number}\r\n")),
+        })
+        .await;
+        let on_key = |(number, read)| Invocation { key: format!("k:{number}"), ..read };
+        let reads: Vec<_> = (0..).zip([read(), replica(), replica(), read()]).map(on_key).collect();
+        let mut client = connect(&spec, fake.address, PATIENT).await;
+        let mut single = Vec::new();
+        for read in &reads {
+            single.push(client.invoke(read).await);
+        }
+        assert!(!client.queue_read(&write(1)) && reads.iter().all(|it| client.queue_read(it)));
+        for (read, expected) in reads.iter().zip(single) {
+            assert_eq!(client.invoke(read).await, expected);
+        }
+        let requests = fake.requests();
+        assert_eq!(requests[..reads.len()], requests[reads.len()..]);
+        assert!(client.is_usable());
+    }
+}
+
+#[tokio::test]
+async fn a_read_never_gets_the_reply_to_another_that_was_queued() {
+    let fake = Fake::start(|_, _| say("$1\r\n7\r\n")).await;
+    let mut client = connect(&register(), fake.address, PATIENT).await;
+    assert!(client.queue_read(&Invocation { key: "k:1".into(), ..read() }));
+    assert!(is_fail(&client.invoke(&read()).await) && !client.is_usable());
+}
+
 #[test]
 fn the_driver_runs_pipelines_and_no_transactions() {
     let runs = |json: &str| {

@@ -48,6 +48,10 @@ impl Client for BoundedClient {
         })
     }
 
+    fn queue_read(&mut self, read: &Invocation) -> bool {
+        self.inner.queue_read(read)
+    }
+
     fn is_usable(&self) -> bool {
         !self.was_cancelled && self.inner.is_usable()
     }
