@@ -1,5 +1,6 @@
 //! Test doubles for the client tests: fake nodes without sockets, a simple generator, and a temporary history.
 
+use std::collections::VecDeque;
 use std::io::{BufReader, ErrorKind};
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -33,6 +34,9 @@ pub(crate) struct Fake {
     pub(crate) latency: OnceLock<Duration>,
     /// How long each connection attempt takes.
     pub(crate) connect_time: OnceLock<Duration>,
+    /// How many operations were sent, and the most at once. The replies to a batch come together, after all its work.
+    pub(crate) sent: AtomicUsize,
+    pub(crate) largest_batch: AtomicUsize,
 }
 
 impl Fake {
@@ -55,6 +59,8 @@ impl Fake {
             permits: Semaphore::new(permits),
             latency: OnceLock::new(),
             connect_time: OnceLock::new(),
+            sent: AtomicUsize::new(0),
+            largest_batch: AtomicUsize::new(0),
         })
     }
 
@@ -72,6 +78,8 @@ struct FakeClient {
     port: u16,
     timeout: Duration,
     usable: bool,
+    queued: VecDeque<Invocation>,
+    unsent: usize,
 }
 
 impl Connector for ToFake {
@@ -88,8 +96,14 @@ impl Connector for ToFake {
             if self.0.dead.lock().unwrap().contains(&address.port()) {
                 return Err(ErrorKind::ConnectionRefused.into());
             }
-            let client =
-                FakeClient { fake: self.0.clone(), port: address.port(), timeout, usable: true };
+            let client = FakeClient {
+                fake: self.0.clone(),
+                port: address.port(),
+                timeout,
+                usable: true,
+                queued: VecDeque::new(),
+                unsent: 0,
+            };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -99,9 +113,16 @@ impl Client for FakeClient {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
         Box::pin(async move {
             assert!(self.usable, "a lost connection must not be used again");
+            let queued = self.queued.pop_front();
+            assert!(queued.as_ref().is_none_or(|it| it == invocation), "{queued:?} comes first");
+            let sent = if queued.is_some() { std::mem::take(&mut self.unsent) } else { 1 };
+            self.fake.sent.fetch_add(sent, Ordering::Relaxed);
+            self.fake.largest_batch.fetch_max(sent, Ordering::Relaxed);
             self.fake.permits.acquire().await.unwrap().forget();
             if let Some(&latency) = self.fake.latency.get()
-                && tokio::time::timeout(self.timeout, tokio::time::sleep(latency)).await.is_err()
+                && tokio::time::timeout(self.timeout, tokio::time::sleep(latency * sent as u32))
+                    .await
+                    .is_err()
             {
                 self.usable = false;
                 return Completion::Fail("no reply in time".into());
@@ -110,6 +131,12 @@ impl Client for FakeClient {
             self.usable = usable;
             completion
         })
+    }
+
+    fn queue_read(&mut self, read: &Invocation) -> bool {
+        self.queued.push_back(read.clone());
+        self.unsent += 1;
+        true
     }
 
     fn is_usable(&self) -> bool {

@@ -3,6 +3,7 @@
 //! and when to stop. The module `shell` carries that out through a `FinalReader`; this file uses the one for a live
 //! cluster. A *local* read (`ReadReplica` in the history) returns one node's own copy of a key, without asking others.
 
+mod batch;
 mod cluster_reader;
 mod comparison;
 pub mod drain;
