@@ -12,9 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::model::FailedCas;
 use checker::notes::RoundKind;
 use checker::{
-    Budget, CheckSettings, Checker, Event, Finding, Function, Gap, History, HistoryError, Keyspace,
-    Kind, Linearizability, Needs, Operation, Outcome, Quiescence, Reason, RecordedRound, Rounds,
-    Value, Verdict,
+    Budget, CheckSettings, Checker, Ended, Event, Finding, Function, Gap, History, HistoryError,
+    Keyspace, Kind, Linearizability, Needs, Quiescence, Reason, RecordedRound, Rounds, Value,
+    Verdict,
 };
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -78,9 +78,9 @@ impl Workload for CasRegisterOptions {
 
     fn gaps(&self, history: &History) -> Vec<Gap> {
         let keyspace = Keyspace::from(self.keyspace.as_str());
-        let is_sent = history.operations().iter().any(|it| {
-            it.f == Function::Cas && it.key.as_deref().is_some_and(|key| keyspace.covers(key))
-        });
+        let is_sent = history
+            .operation_refs()
+            .any(|it| *it.f() == Function::Cas && it.key().is_some_and(|key| keyspace.covers(key)));
         let name = &self.keyspace;
         match (is_sent, self.cas_ratio > 0.0) {
             (true, _) => Vec::new(),
@@ -174,24 +174,29 @@ impl Checker for CasChecker {
 fn observations(history: &History) -> Result<History, HistoryError> {
     let is_quiescent = Quiescence.check(history).verdict() == Verdict::Valid;
     let rounds = Rounds::of(history);
-    let served = history.operations().iter().filter(|it| it.is_coordinated() && it.is_ok());
-    let keyspace = |it: &Operation| Some(it.key.as_ref()?.split(':').next()?.to_owned());
-    let serving: BTreeSet<_> = served.map(|it| (&it.node, keyspace(it))).collect();
-    let (mut events, mut keys) = (history.events().to_vec(), BTreeSet::new());
-    for it in history.operations() {
-        let round = rounds.of_operation(it);
-        let is_ordinary = round.is_some_and(|round| round.note.reads == RoundKind::Ordinary);
-        let is_final = !it.is_coordinated()
-            && it.is_ok()
-            && (is_ordinary && serving.contains(&(&it.node, keyspace(it)))
+    let served = history.operation_refs().filter(|it| it.is_coordinated() && it.is_ok());
+    let keyspace = |key: &str| key.split(':').next().map(str::to_owned);
+    let mut serving = BTreeSet::new();
+    serving.extend(served.map(|it| (it.node(), it.key().and_then(keyspace))));
+    let (mut read_lines, mut keys) = (BTreeSet::new(), BTreeSet::new());
+    for it in history.operation_refs() {
+        let is_final = !it.is_coordinated() && it.is_ok() && {
+            let round = rounds.of_operation(&it.to_operation());
+            let is_ordinary = round.is_some_and(|round| round.note.reads == RoundKind::Ordinary);
+            is_ordinary && serving.contains(&(it.node(), it.key().and_then(keyspace)))
                 || is_quiescent
                     && round.is_none_or(RecordedRound::is_past_deadline)
-                    && keys.insert(&it.key));
-        if is_final || it.outcome == Outcome::Fail {
-            for line in std::iter::once(it.invoked).chain(it.completed) {
-                events[line].f = Function::Read;
-            }
+                    && keys.insert(it.key())
+        };
+        if is_final || it.outcome() == Ended::Fail {
+            read_lines.extend(std::iter::once(it.invoked()).chain(it.completed()));
         }
     }
+    let events = history.stream().enumerate().map(|(line, mut event)| {
+        if read_lines.contains(&line) {
+            event.f = Function::Read;
+        }
+        event
+    });
     History::from_events(events)
 }

@@ -3,7 +3,7 @@
 //! Values written to a key are unique and ascend from one, so that a read identifies the write it
 //! saw. Only nil has several writers, because every delete writes it.
 
-use checker::{Event, Function, Gap, History, Keyspace, Operation, Reason, Value};
+use checker::{Event, Function, Gap, History, Keyspace, OperationRef, Reason, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
@@ -62,11 +62,11 @@ fn is_declined(error: Option<&str>) -> bool {
 /// Returns a gap for deletes, if `keyspace` got some and none succeeded.
 pub(crate) fn unchecked_deletes(keyspace: &str, history: &History) -> Option<Gap> {
     let keys = Keyspace::from(keyspace);
-    let deletes = history.operations().iter().filter(|it| {
-        it.f == Function::Delete && it.key.as_deref().is_some_and(|key| keys.covers(key))
-    });
-    let last = deletes.clone().next_back().filter(|_| !deletes.clone().any(Operation::is_ok))?;
-    let error = last.error.as_deref();
+    let deletes = history
+        .operation_refs()
+        .filter(|it| *it.f() == Function::Delete && it.key().is_some_and(|key| keys.covers(key)));
+    let last = deletes.clone().next_back().filter(|_| !deletes.clone().any(OperationRef::is_ok))?;
+    let error = last.error();
     // One or two may just have met a fault.
     if !is_declined(error) && deletes.count() < FAILURES_MIN {
         return Some(Gap::scope(format!("{keyspace}: deletes, because too few were sent")));

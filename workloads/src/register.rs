@@ -98,11 +98,12 @@ impl RegisterOptions {
             return None;
         }
         let keys = Keyspace::from(keyspace.as_str());
-        let updates = history.operations().iter().filter(|it| {
-            it.is_ok() && it.is_update() && it.key.as_deref().is_some_and(|key| keys.covers(key))
+        let updates = history.operation_refs().filter(|it| {
+            it.is_ok() && it.is_update() && it.key().is_some_and(|key| keys.covers(key))
         });
-        let updates: Vec<_> = updates.collect();
-        let skewed = Some(conflicts.count_skewed(history, &updates)).filter(|it| *it > 0)?;
+        let updates: Vec<_> = updates.map(checker::OperationRef::to_operation).collect();
+        let skewed = conflicts.count_skewed(history, &Vec::from_iter(&updates));
+        let skewed = Some(skewed).filter(|it| *it > 0)?;
         Some(format!(
             "{keyspace}: the order of {skewed} of {} updates, because clocks may have been skewed \
              (`conflicts: wall-clock`)",

@@ -79,11 +79,12 @@ impl<'a> WorkloadInfo<'a> {
         if !self.operations.contains(&Function::ReadReplica) {
             return Vec::new();
         }
+        let are_distinct = keys.is_sorted_by(|one, next| one.as_ref() < next.as_ref());
         let mut seen = BTreeSet::new();
         keys.iter()
             .map(AsRef::as_ref)
             .filter(|key| key.split_once(':').is_some_and(|(prefix, _)| prefix == self.keyspace))
-            .filter(|&key| seen.insert(key))
+            .filter(|&key| are_distinct || seen.insert(key))
             .take(self.final_keys.unwrap_or(usize::MAX))
             .map(|key| Invocation { f: Function::ReadReplica, key: key.into(), value: Value::Nil })
             .collect()

@@ -19,11 +19,11 @@ impl Checker for KnownResults {
 
     fn check(&self, history: &History) -> Finding {
         let finding = self.1.check(history);
-        let mut own = history
-            .operations()
-            .iter()
-            .filter(|it| it.key.as_deref().is_some_and(|key| self.0.covers(key)));
-        let Some((f, result)) = own.find_map(|it| Some((&it.f, ambiguous_result(it)?))) else {
+        let mut own =
+            history.operation_refs().filter(|it| it.key().is_some_and(|key| self.0.covers(key)));
+        let found =
+            own.find_map(|it| Some((it.f(), ambiguous_result(&it.to_operation())?.clone())));
+        let Some((f, result)) = found else {
             return finding;
         };
         let summary = format!(

@@ -18,7 +18,8 @@ struct Sums {
 
 pub(super) fn split(history: &History) -> SplitReply {
     let mut counters = BTreeMap::<String, Sums>::new();
-    for add in history.operations().iter().filter(|it| it.f == Function::Add) {
+    let adds = history.operation_refs().filter(|it| *it.f() == Function::Add);
+    for add in adds.map(checker::OperationRef::to_operation) {
         if let (Some(key), Some(amount)) = (&add.key, add.argument.number()) {
             counters.entry(key.clone()).or_insert_with(Sums::new).add(amount, &add.outcome);
         }

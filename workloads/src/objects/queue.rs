@@ -5,9 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{
-    Budget, CheckSettings, Checker, Event, Function, Gap, History, Kind, Outcome, Value,
-};
+use checker::{Budget, CheckSettings, Checker, Ended, Event, Function, Gap, History, Kind, Value};
 use rand::RngExt;
 
 use crate::key_options::key_options;
@@ -56,9 +54,9 @@ impl Workload for QueueOptions {
 
     fn gaps(&self, history: &History) -> Vec<Gap> {
         let prefix = format!("{}:", self.keyspace);
-        let indeterminate = history.operations().iter().filter(|it| {
-            (&it.f, &it.outcome) == (&Function::Dequeue, &Outcome::Info)
-                && it.key.as_ref().is_some_and(|key| key.starts_with(&prefix))
+        let indeterminate = history.operation_refs().filter(|it| {
+            (it.f(), it.outcome()) == (&Function::Dequeue, Ended::Info)
+                && it.key().is_some_and(|key| key.starts_with(&prefix))
         });
         match indeterminate.count() {
             0 => Vec::new(),

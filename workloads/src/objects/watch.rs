@@ -94,9 +94,9 @@ impl Workload for WatchOptions {
 impl FinalReads for WatchOptions {
     fn transactions(&self, history: &History) -> Vec<Invocation> {
         let prefix = format!("{}:", self.keyspace);
-        let updates = history.operations().iter().filter(|it| {
-            it.is_overwrite() && it.key.as_ref().is_some_and(|key| key.starts_with(&prefix))
-        });
+        let updates = history
+            .operation_refs()
+            .filter(|it| it.is_overwrite() && it.key().is_some_and(|key| key.starts_with(&prefix)));
         let latest = updates.filter_map(|it| it.reply()?.number()).max().unwrap_or(1);
         super::for_each_key(
             history,

@@ -11,14 +11,14 @@
 use std::collections::BTreeMap;
 
 use checker::{
-    Anomaly, AnomalyKind, AwaitedData, Checker, Finding, History, Needs, Operation, Reason,
+    Anomaly, AnomalyKind, AwaitedData, Checker, Finding, History, Needs, OperationRef, Reason,
     ReplicaReads, Rounds, Value,
 };
 
 use super::micro_op::{self, Action, MicroOp};
 
 /// A step of a committed transaction.
-type Step<'h> = (&'h Operation, MicroOp);
+type Step<'h> = (OperationRef<'h>, MicroOp);
 
 pub(super) struct LostWrites {
     pub(super) keyspace: String,
@@ -32,7 +32,7 @@ struct Key<'h> {
 }
 
 struct FinalRead<'h> {
-    reader: &'h Operation,
+    reader: OperationRef<'h>,
     value: Value,
     /// `None` in a history without rounds, in which the last read decides.
     is_due: Option<bool>,
@@ -79,21 +79,20 @@ impl LostWrites {
         let (prefix, start) = (format!("{}:", self.keyspace), history.start_of_final_reads());
         let rounds = Rounds::of(history);
         let mut keys = BTreeMap::<_, Key<'_>>::new();
-        for operation in history.operations() {
-            let Some(database) = operation.key.as_deref().filter(|it| it.starts_with(&prefix))
-            else {
+        for operation in history.operation_refs() {
+            let Some(database) = operation.key().filter(|it| it.starts_with(&prefix)) else {
                 continue;
             };
-            for step in operation.reply().and_then(micro_op::decode).unwrap_or_default() {
+            for step in operation.reply().as_ref().and_then(micro_op::decode).unwrap_or_default() {
                 let key = keys.entry((database, step.key)).or_default();
                 if !step.is_read() {
                     key.writes.push((operation, step));
                 } else if step.action == Action::Read
-                    && start.is_some_and(|start| operation.began >= start)
+                    && start.is_some_and(|start| operation.began() >= start)
                 {
                     // A probe that follows the rounds decides nothing.
                     let is_due = rounds
-                        .of_operation(operation)
+                        .of_operation(&operation.to_operation())
                         .map(checker::RecordedRound::is_past_deadline);
                     if is_due.is_some() || rounds.all().is_empty() {
                         key.add(FinalRead { reader: operation, value: step.value, is_due });
@@ -107,7 +106,7 @@ impl LostWrites {
 
 impl<'h> Key<'h> {
     fn add(&mut self, read: FinalRead<'h>) {
-        let node = read.reader.node.as_deref();
+        let node = read.reader.node();
         let earlier = self.reads.get(&node).filter(|it| it.is_due == Some(true));
         if earlier.is_none_or(|it| self.missed_by(it).is_none()) {
             self.reads.insert(node, read);
@@ -124,9 +123,9 @@ impl<'h> Key<'h> {
 
     fn first_loss(&self) -> Option<Anomaly> {
         self.reads.values().filter(|it| it.is_due != Some(false)).find_map(|read| {
-            let reader = read.reader;
+            let reader = read.reader.to_operation();
             let (writer, write) = self.missed_by(read)?;
-            Some(Anomaly::new(AnomalyKind::LostAcknowledgedWrite, reader.key.clone(), vec![(*writer).clone(), reader.clone()], format!(
+            Some(Anomaly::new(AnomalyKind::LostAcknowledgedWrite, reader.key.clone(), vec![writer.to_operation(), reader], format!(
                     "The first transaction wrote {} to key {} and committed. The second is a final read, after \
                      all faults had ended and replicas had time to catch up, and does not show it.",
                     write.value, write.key

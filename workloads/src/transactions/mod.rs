@@ -97,12 +97,11 @@ impl TransactionWorkload {
     fn written_keys<'h>(&self, history: &'h History) -> BTreeMap<&'h str, BTreeSet<i64>> {
         let prefix = format!("{}:", self.keyspace);
         let mut written = BTreeMap::<&str, BTreeSet<i64>>::new();
-        for operation in history.operations() {
-            let Some(database) = operation.key.as_deref().filter(|it| it.starts_with(&prefix))
-            else {
+        for operation in history.operation_refs() {
+            let Some(database) = operation.key().filter(|it| it.starts_with(&prefix)) else {
                 continue;
             };
-            let ops = micro_op::decode(&operation.argument).unwrap_or_default();
+            let ops = micro_op::decode(&operation.argument()).unwrap_or_default();
             let keys = ops.iter().filter(|op| !op.is_read()).map(|op| op.key);
             written.entry(database).or_default().extend(keys);
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::{History, Outcome, Value};
+use checker::{Ended, History, Value};
 
 use super::micro_op::{self, MicroOp};
 use crate::reply_parts::{ReplyPart, SplitReply};
@@ -11,10 +11,10 @@ use crate::reply_parts::{ReplyPart, SplitReply};
 pub(super) fn split(history: &History, has_lists: bool) -> SplitReply {
     // For each database, pairs of a key and a value.
     let mut writes = BTreeMap::<String, BTreeSet<(i64, i64)>>::new();
-    for operation in history.operations().iter().filter(|it| it.outcome == Outcome::Info) {
-        let steps = micro_op::decode(&operation.argument).unwrap_or_default();
+    for operation in history.operation_refs().filter(|it| it.outcome() == Ended::Info) {
+        let steps = micro_op::decode(&operation.argument()).unwrap_or_default();
         let updates = steps.iter().filter(|it| !it.is_read()).map(|it| (it.key, it.number()));
-        writes.entry(operation.key.clone().unwrap_or_default()).or_default().extend(updates);
+        writes.entry(operation.key().unwrap_or_default().to_owned()).or_default().extend(updates);
     }
     Box::new(move |read, reply| {
         let Some(steps) = micro_op::decode(reply) else {

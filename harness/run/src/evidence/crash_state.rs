@@ -23,7 +23,7 @@ pub fn first_acknowledgement(
 ) -> Option<usize> {
     let workload_history = WorkloadHistory::new(workload, history);
     let updates = workload_history.successes().filter(|it| it.kind == OperationKind::Update);
-    updates.filter_map(|update| update.operation.completed).filter(|&at| at >= setup_events).min()
+    updates.filter_map(|update| update.operation.completed()).filter(|&at| at >= setup_events).min()
 }
 
 /// Whether the checkers of `workload` notice lost updates. A transactional workload may not: a bank that lost all

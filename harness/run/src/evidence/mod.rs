@@ -19,7 +19,7 @@ pub(crate) mod workload_history;
 use std::collections::BTreeSet;
 
 use checker::notes::{CommandExit, CrashState, Limits};
-use checker::{Checker, Finding, History, Reason, Undecided};
+use checker::{Checker, Finding, History, OperationRef, Reason, Undecided};
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::fault::{Act, FaultTag};
@@ -195,7 +195,7 @@ fn check_availability_after_faults(
 fn find_key_outside_keyspaces(plan: &Plan, history: &History) -> Option<String> {
     let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
     specs().find(|it| matches!(it.without_command(), WorkloadSpec::Registered(_)))?;
-    let mut keys = history.operations().iter().filter_map(|it| it.key.as_deref());
+    let mut keys = history.operation_refs().filter_map(OperationRef::key);
     let key = keys.find(|key| specs().all(|it| key.split(':').next() != Some(it.keyspace())))?;
     Some(format!(
         "the key `{key}` was not checked: keys must be named KEYSPACE:NAME, after their workload's keyspace"
@@ -207,13 +207,13 @@ fn find_unreached_node(plan: &Plan, history: &History) -> Option<String> {
     let is_subprocess =
         matches!(plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
     // In a short run, a client may have had no turn.
-    if !is_subprocess || history.operations().len() < 10 * plan.clients.len() {
+    if !is_subprocess || history.operation_refs().len() < 10 * plan.clients.len() {
         return None;
     }
-    let reached = history.operations().iter().filter(|it| it.is_coordinated() || it.is_ok());
+    let reached = history.operation_refs().filter(|it| it.is_coordinated() || it.is_ok());
     let node = plan.suite.member_names().into_iter().find(|node| {
         plan.clients.iter().any(|it| it.nodes == [node.as_str()])
-            && reached.clone().all(|it| it.node.as_ref() != Some(node))
+            && reached.clone().all(|it| it.node() != Some(node.as_str()))
     })?;
     Some(format!(
         "{node} was not tested: the `init` of its clients never succeeded. If it serves no clients, \
@@ -228,8 +228,9 @@ fn find_fault_that_missed_clients(plan: &Plan, history: &History) -> Option<Stri
         plan.suite.cluster.target().info.protocol,
         None | Some(Protocol::Command(_) | Protocol::RedisCluster)
     );
-    let coordinated = history.operations().iter().filter(|it| it.is_coordinated());
-    let used: BTreeSet<_> = coordinated.filter_map(|it| it.node.as_ref()).collect();
+    let coordinated = history.operation_refs().filter(|it| it.is_coordinated());
+    let mut used = BTreeSet::new();
+    used.extend(coordinated.filter_map(OperationRef::node));
     if may_route || used.is_empty() {
         return None;
     }
@@ -241,7 +242,7 @@ fn find_fault_that_missed_clients(plan: &Plan, history: &History) -> Option<Stri
         let faults = || windows.iter().filter(move |it| it.entry == Some(entry) && it.took_effect);
         let nodes = || faults().flat_map(|it| &it.nodes).filter(|it| *it != CLIENTS).unique();
         let kind = &faults().next()?.kind;
-        nodes().all(|it| !used.contains(it)).then(|| {
+        nodes().all(|it| !used.contains(it.as_str())).then(|| {
             format!(
                 "{kind} acted on the clients of {}, but no workload has any there",
                 nodes().join(", ")

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use checker::notes::{RunNote as _, Unserved};
-use checker::{Event, History, Operation, Reason};
+use checker::{Event, History, OperationRef, Reason};
 
 use super::workload_history::is_in_keyspace;
 use crate::history::notes::gap_event;
@@ -52,29 +52,30 @@ impl ResponseBaseline {
         let first_fault = history.faults().iter().filter_map(|it| it.asked.or(it.begin)).min();
         let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin); // The warm-up is phase 0.
         let healthy_until = first_fault.or(after_warm_up).unwrap_or(u64::MAX);
-        let is_in_time = |operation: &Operation| {
-            operation.ended.is_some_and(|end| Duration::from_nanos(end - operation.began) < timeout)
+        let is_in_time = |operation: OperationRef<'_>| {
+            operation
+                .ended()
+                .is_some_and(|end| Duration::from_nanos(end - operation.began()) < timeout)
         };
         let (mut answering, mut last_ops) = (BTreeSet::new(), BTreeMap::new());
         // `is_coordinated` selects ordinary client requests, and leaves out direct reads of a single replica.
-        for operation in history.operations().iter().filter(|op| op.is_coordinated()) {
-            let Some(node) = &operation.node else { continue };
-            let is_before_faults = operation.ended.is_some_and(|end| end <= healthy_until)
-                && operation.key.as_ref().is_some_and(|key| is_in_keyspace(keyspace, key));
+        for operation in history.operation_refs().filter(|op| op.is_coordinated()) {
+            let Some(node) = operation.node() else { continue };
+            let is_before_faults = operation.ended().is_some_and(|end| end <= healthy_until)
+                && operation.key().is_some_and(|key| is_in_keyspace(keyspace, key));
             if is_before_faults {
-                last_ops.insert((node, &operation.f), operation);
+                last_ops.insert((node, operation.f()), operation);
             }
             if operation.is_ok() || is_before_faults && is_in_time(operation) {
                 answering.insert(node);
             }
         }
-        let errors =
-            last_ops.values().filter(|op| is_in_time(op)).filter_map(|op| op.error.as_ref());
+        let errors = last_ops.values().filter(|op| is_in_time(**op)).filter_map(|op| op.error());
         ResponseBaseline {
             expected_to_answer: BTreeSet::new(),
-            usual_errors: errors.map(|error| without_digits(error)).collect(),
+            usual_errors: errors.map(without_digits).collect(),
             has_standby: last_ops.keys().any(|(node, _)| !answering.contains(node)),
-            answering: answering.into_iter().cloned().collect(),
+            answering: answering.into_iter().map(str::to_owned).collect(),
         }
     }
 

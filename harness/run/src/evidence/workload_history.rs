@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker::notes::{Probe, Quiesce};
-use checker::{History, Operation, Outcome};
+use checker::{Ended, History, OperationRef};
 use workloads::{Invocation, OperationKind, Workload};
 
 /// A function counts as unavailable only after this many attempts have all failed. Fewer failures may be chance.
@@ -23,36 +23,41 @@ pub(crate) struct WorkloadHistory<'h> {
 }
 
 pub(crate) struct Attempt<'h> {
-    pub(crate) operation: &'h Operation,
+    pub(crate) operation: OperationRef<'h>,
     pub(crate) kind: OperationKind,
+    has_succeeded: bool,
 }
 
 impl Attempt<'_> {
     pub(crate) fn succeeded(&self) -> bool {
-        self.operation
-            .reply()
-            .is_some_and(|reply| self.kind.is_confirmed_by(&self.operation.f, reply))
+        self.has_succeeded
     }
 
     fn node(&self) -> &str {
-        self.operation.node.as_deref().unwrap_or("a node")
+        self.operation.node().unwrap_or("a node")
     }
 
     pub(crate) fn describe_failure(&self) -> String {
         let fallback = if self.operation.is_ok() { "it changed nothing" } else { "no reply" };
-        format!("{}: {}", self.node(), self.operation.error.as_deref().unwrap_or(fallback))
+        format!("{}: {}", self.node(), self.operation.error().unwrap_or(fallback))
     }
 }
 
 impl<'h> WorkloadHistory<'h> {
     pub(crate) fn new(workload: &dyn Workload, history: &'h History) -> Self {
         let keyspace = workload.describe().keyspace.to_owned();
-        let attempt = |operation: &'h Operation| {
-            let key = operation.key.as_deref().filter(|key| is_in_keyspace(&keyspace, key))?;
-            let kind = workload.classify(&operation.f, key, &operation.argument)?;
-            Some(Attempt { operation, kind })
+        let attempt = |operation: OperationRef<'h>| {
+            let key = operation.key().filter(|key| is_in_keyspace(&keyspace, key))?;
+            let kind = workload.classify(operation.f(), key, &operation.argument())?;
+            // A read's reply may be large, and does not matter.
+            let has_succeeded = operation.is_ok()
+                && (kind == OperationKind::Read
+                    || operation
+                        .reply()
+                        .is_some_and(|it| kind.is_confirmed_by(operation.f(), &it)));
+            Some(Attempt { operation, kind, has_succeeded })
         };
-        let attempts = history.operations().iter().filter_map(attempt).collect();
+        let attempts = history.operation_refs().filter_map(attempt).collect();
         let probes = history.notes_of::<Probe>().filter(|it| it.keyspace == keyspace).collect();
         let injected = history.faults().into_iter().filter_map(|fault| {
             let injection_began = fault.asked.unwrap_or(fault.begin?);
@@ -76,7 +81,7 @@ impl<'h> WorkloadHistory<'h> {
     pub(crate) fn kinds(&self) -> BTreeSet<OperationKind> {
         let start = self.history.phases().first().map_or(0, |&(_, begin, _)| begin);
         let after_setup =
-            self.attempts.iter().filter(|it| it.operation.ended.is_none_or(|at| at >= start));
+            self.attempts.iter().filter(|it| it.operation.ended().is_none_or(|at| at >= start));
         let probed = self.was_probed(&OperationKind::Update).then_some(OperationKind::Update);
         after_setup.map(|attempt| attempt.kind.clone()).chain(probed).collect()
     }
@@ -103,18 +108,18 @@ impl<'h> WorkloadHistory<'h> {
 
     pub(crate) fn count_indeterminate_updates(&self) -> usize {
         let updates = self.attempts.iter().filter(|attempt| attempt.kind != OperationKind::Read);
-        updates.filter(|update| update.operation.outcome == Outcome::Info).count()
+        updates.filter(|update| update.operation.outcome() == Ended::Info).count()
     }
 
     fn is_before_faults(&self, attempt: &Attempt<'_>) -> bool {
         let first = self.fault_period.as_ref().map_or(u64::MAX, |faults| faults.start);
-        attempt.operation.ended.is_some_and(|ended| ended <= first)
+        attempt.operation.ended().is_some_and(|ended| ended <= first)
     }
 
-    fn is_after_faults(&self, Attempt { operation, kind }: &Attempt<'_>) -> bool {
+    fn is_after_faults(&self, Attempt { operation, kind, .. }: &Attempt<'_>) -> bool {
         // A test command that runs only once may span all faults, so its end counts instead of its start.
         let runs_once = *kind == OperationKind::SingleCommand;
-        let time = operation.ended.filter(|_| runs_once).unwrap_or(operation.began);
+        let time = operation.ended().filter(|_| runs_once).unwrap_or(operation.began());
         self.fault_period.as_ref().is_none_or(|faults| time >= faults.end)
     }
 
@@ -162,7 +167,7 @@ impl<'h> WorkloadHistory<'h> {
 
     /// Finds an update function that always failed after the faults, on one key or on all, although other updates
     /// succeeded on the same nodes. Returns a description and the first failed operation.
-    pub(crate) fn partial_outage(&self) -> Option<(String, &'h Operation)> {
+    pub(crate) fn partial_outage(&self) -> Option<(String, OperationRef<'h>)> {
         let update = OperationKind::Update;
         let updates = self.attempts_after_faults(&update).skip_while(|it| !it.succeeded());
         let serving: BTreeSet<_> = self
@@ -172,8 +177,8 @@ impl<'h> WorkloadHistory<'h> {
             .collect();
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for it in updates.filter(|it| self.has_faults() && serving.contains(it.node())) {
-            for keys in [self.keyspace.as_str(), it.operation.key.as_deref()?] {
-                groups.entry((&it.operation.f, keys)).or_default().push(it);
+            for keys in [self.keyspace.as_str(), it.operation.key()?] {
+                groups.entry((it.operation.f(), keys)).or_default().push(it);
             }
         }
         let ((f, key), failures) = groups.into_iter().find(|(_, attempts)| {
@@ -226,9 +231,10 @@ pub(crate) fn kinds_to_probe(kinds: &BTreeSet<OperationKind>) -> Vec<OperationKi
 /// Returns the invocation of `operation` if it changes nothing, and so can be sent again.
 pub(crate) fn read_only_invocation(
     workload: &dyn Workload,
-    operation: &Operation,
+    operation: OperationRef<'_>,
 ) -> Option<Invocation> {
-    let (f, key, value) = (operation.f.clone(), operation.key.clone()?, operation.argument.clone());
+    let (f, key, value) =
+        (operation.f().clone(), operation.key()?.to_owned(), operation.argument());
     let invocation = Invocation { f, key, value };
     invocation.is_read_only().then(|| workload.restore(invocation))
 }

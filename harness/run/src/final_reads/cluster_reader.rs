@@ -3,6 +3,7 @@
 //! decides the rounds. A *local* read returns a node's own copy of a key; an *ordinary* read is one that clients send.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -106,7 +107,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         let workload = &self.workloads[request.workload_index];
         let is_in_process = self.supervisor.run.clients.driver.is_direct();
         Ok(match request.round.reads {
-            RoundKind::Drain => workload.followers(self.cluster_state, &self.history()?),
+            RoundKind::Drain => workload.followers(self.cluster_state, &*self.history()?),
             RoundKind::Ordinary => {
                 let read_servers = workload.peers(self.cluster_state);
                 request.nodes.iter().filter(|node| !read_servers.contains(node)).cloned().collect()
@@ -183,7 +184,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
 }
 
 impl FinalReader for ClusterReader<'_, '_> {
-    fn history(&mut self) -> Result<History> {
+    fn history(&mut self) -> Result<Arc<History>> {
         self.supervisor.run.recorder.read_history()
     }
 

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::{FinalReadsBegin, Phase, ReadIsolation, RoundKind, TargetState};
-use checker::{Function, History, Operation, Rounds};
+use checker::{Function, History, OperationRef, Rounds};
 use itertools::Itertools as _;
 use plan::fault::FaultTag;
 use workloads::OperationKind;
@@ -119,12 +119,12 @@ fn advise_on_local_reads(run: RunContext<'_>, history: &History) {
     let local = rounds.all().iter().rev().filter(|round| {
         round.note.reads == RoundKind::Local && !rounds.lacks_local_reads(&round.note.keyspace)
     });
-    let mut reads = local.unique_by(|it| &it.note.keyspace).flat_map(|it| it.operations(history));
+    let mut reads = local.unique_by(|it| &it.note.keyspace).flat_map(|it| it.reads(history));
     let is_refusal =
         |error: &str| [NOT_SUPPORTED, NOT_A_REPLICA].iter().any(|prefix| error.starts_with(prefix));
     if !run.clients.driver.is_direct()
         && !history.has_note::<ReadIsolation>()
-        && reads.any(|read| read.error.is_some_and(|error| !is_refusal(&error)))
+        && reads.any(|read| read.error().is_some_and(|error| !is_refusal(error)))
     {
         run.progress.print_note(
             "some replica reads failed. If the server has no local reads, let the client answer \
@@ -140,31 +140,39 @@ fn record_failed_reads(run: RunContext<'_>, history: &History, start: usize) -> 
     }
     // A node that is not a replica of a key refuses the local read, so a key is listed only if no node answered.
     let mut unread = unanswered_reads(history);
-    unread.retain(|read| read.f == Function::ReadReplica);
-    if let Some(error) = unread.iter().find_map(|read| read.error.as_ref()) {
+    unread.retain(|read| *read.f() == Function::ReadReplica);
+    if let Some(error) = unread.iter().find_map(|read| read.error()) {
         let keys = unread.len();
         run.recorder.record_unchecked(format!("the final state of {keys} keys: {error}"))?;
     }
-    let reads = history.operations()[start..].iter().filter(|op| op.f != Function::ReadReplica);
-    let last = reads.rev().unique_by(|&read| (&read.node, &read.key, read.argument.to_string()));
-    for read in last.filter(|read| !read.is_ok()).unique_by(|&read| (&read.node, &read.key)) {
+    let reads = history.operation_refs().skip(start).filter(|op| op.is_coordinated());
+    let last = reads.rev().unique_by(|read| (read.node(), read.key(), read.argument().to_string()));
+    for read in last.filter(|read| !read.is_ok()).unique_by(|read| (read.node(), read.key())) {
         let [node, key, error] =
-            [&read.node, &read.key, &read.error].map(|field| field.as_deref().unwrap_or_default());
+            [read.node(), read.key(), read.error()].map(Option::unwrap_or_default);
         run.recorder.record_unchecked(format!("the final state of {key} on {node}: {error}"))?;
     }
     Ok(())
 }
 
 /// Returns the final reads that no node has answered, each with its last attempt.
-pub(crate) fn unanswered_reads(history: &History) -> Vec<&Operation> {
+pub(crate) fn unanswered_reads(history: &History) -> Vec<OperationRef<'_>> {
     let phases = history.phases();
     let Some((_, start, _)) = phases.iter().rfind(|(name, ..)| name == Phase::FINAL_READS) else {
         return Vec::new();
     };
-    let reads = history.operations().iter().rev().take_while(|op| op.began >= *start);
-    let request = |op: &Operation| (op.key.clone(), op.f.clone(), op.argument.to_string());
-    let mut seen: BTreeSet<_> = reads.clone().filter(|read| read.is_ok()).map(request).collect();
-    let mut unanswered: Vec<_> = reads.filter(|read| seen.insert(request(read))).collect();
+    let reads = history.operation_refs().rev().take_while(|op| op.began() >= *start);
+    let request =
+        |op: &OperationRef<'_>| (op.entry().key, op.f().clone(), op.argument().to_string());
+    let mut requests: BTreeSet<_> =
+        reads.clone().filter(|op| !op.is_ok()).map(|op| request(&op)).collect();
+    if requests.is_empty() {
+        return Vec::new();
+    }
+    for answered in reads.clone().filter(|op| op.is_ok()) {
+        requests.remove(&request(&answered));
+    }
+    let mut unanswered: Vec<_> = reads.filter(|op| requests.remove(&request(op))).collect();
     unanswered.reverse();
     unanswered
 }

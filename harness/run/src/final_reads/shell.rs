@@ -2,6 +2,8 @@
 //! each action, and a [`FinalReader`] executes it. A *round* is one batch of a workload's reads, sent to each node.
 //! A *note* is a history event that the harness writes itself. `to_event(0)` leaves its time for the reader to fill in.
 
+use std::sync::Arc;
+
 use anyhow::Result;
 use checker::notes::{FinalReadsBegin, Repaired, RunNote as _};
 use checker::{Event, History};
@@ -14,7 +16,7 @@ use super::rule::{
 #[expect(async_fn_in_trait, reason = "no caller needs a bound on the futures")]
 pub trait FinalReader {
     /// Returns the history so far.
-    fn history(&mut self) -> Result<History>;
+    fn history(&mut self) -> Result<Arc<History>>;
     /// Returns the time on the history's clock.
     fn now(&mut self) -> CurrentTime;
     /// Appends `note` to the history, with the current time.
@@ -53,6 +55,8 @@ pub async fn execute(
                 continue;
             }
             FinalReadAction::Read(requests) => {
+                // A history that is still in use would have to be copied before it grows.
+                drop(history);
                 let batch_size = if reader.reads_concurrently() { requests.len() } else { 1 };
                 for rounds in requests.chunks(batch_size) {
                     for request in rounds {

@@ -25,12 +25,6 @@ impl Recorder {
     pub(crate) fn record_unchecked(&self, subject: impl Into<String>) -> Result<()> {
         self.record_gap(Gap::scope(subject))
     }
-
-    /// Returns the history so far. No client may be running, or the file could end in a partly written line.
-    pub fn read_history(&self) -> Result<History> {
-        self.flush()?;
-        read_history(self.path())
-    }
 }
 
 /// Returns the event that stores `gap` in a history. `Limits` is the type of note that holds gaps.

@@ -10,13 +10,15 @@
 //! *Limitation*: nothing is synced before [`Recorder::finish`], so a power loss of this machine loses the history.
 
 use std::fs::File;
-use std::io::Write;
+use std::io::{Read as _, Seek as _, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
+use anyhow::Context as _;
+use checker::format::GrowingHistory;
 use checker::notes::{FaultBegin, RunNote as _};
-use checker::{Event, Kind, Process};
+use checker::{Event, History, Kind, Process};
 
 use crate::history::clock::RunClock;
 use crate::lock;
@@ -44,6 +46,8 @@ struct Shared {
     writer: Mutex<HistoryWriter>,
     /// Outside the lock, so that the progress display never blocks a worker.
     counters: EventCounts<AtomicU64>,
+    /// The part of the file that has been read back, and its length in bytes.
+    parsed: Mutex<Option<(GrowingHistory, u64)>>,
 }
 
 /// The state under the lock, which decides the order of lines.
@@ -51,6 +55,7 @@ struct HistoryWriter {
     file: File,
     /// Complete lines that are not yet written.
     buffer: Vec<u8>,
+    written_bytes: u64,
     oldest_event_time: Option<u64>,
     /// The next unused process number. As in Jepsen, a *process* is a logical client with one operation at a time.
     next_process: u32,
@@ -114,13 +119,16 @@ impl Recorder {
         let writer = Mutex::new(HistoryWriter {
             file,
             buffer,
+            written_bytes: 0,
             oldest_event_time: None,
             next_process: 0,
             closed: None,
             observers: Vec::new(),
         });
         let (path, counters) = (path.to_owned(), EventCounts::default());
-        Recorder { shared: Arc::new(Shared { clock, path, writer, counters }) }
+        Recorder {
+            shared: Arc::new(Shared { clock, path, writer, counters, parsed: Mutex::default() }),
+        }
     }
 
     /// Appends `event`, and sets its time to the current one, which is read under the lock that orders the lines.
@@ -140,13 +148,32 @@ impl Recorder {
         writer.observers.push(observer);
     }
 
-    /// Writes everything recorded to the file, so that it can be read.
-    pub(crate) fn flush(&self) -> Result<(), RecorderError> {
-        lock(&self.shared.writer).flush().map_err(|closed| self.write_error(closed))
+    /// Returns the history so far. Only the lines since the last call are parsed, and the earlier operations are copied
+    /// only if the history from that call is still in use.
+    pub fn read_history(&self) -> anyhow::Result<Arc<History>> {
+        let mut parsed = lock(&self.shared.parsed);
+        let (earlier, start) = parsed.take().unwrap_or_default();
+        let end = self.flush()?;
+        let extend = || {
+            let mut file = File::open(self.path())?;
+            file.seek(SeekFrom::Start(start))?;
+            anyhow::Ok(earlier.extended(file.take(end - start))?)
+        };
+        let path = self.path().display();
+        let extended = extend().with_context(|| format!("failed to read {path} as a history"))?;
+        Ok(Arc::clone(parsed.insert((extended, end)).0.history()))
+    }
+
+    /// Writes everything recorded to the file, so that it can be read. Returns how many bytes it has.
+    pub(crate) fn flush(&self) -> Result<u64, RecorderError> {
+        let mut writer = lock(&self.shared.writer);
+        writer.flush().map_err(|closed| self.write_error(closed))?;
+        Ok(writer.written_bytes)
     }
 
     /// Writes and syncs everything recorded. No event may follow.
     pub fn finish(&self) -> Result<EventCounts, RecorderError> {
+        *lock(&self.shared.parsed) = None;
         let mut writer = lock(&self.shared.writer);
         writer.flush().map_err(|closed| self.write_error(closed))?;
         let path = self.shared.path.clone();
@@ -218,6 +245,7 @@ impl HistoryWriter {
         self.closed.map_or(Ok(()), Err)?;
         let written = self.file.write_all(&self.buffer);
         written.map_err(|error| *self.closed.insert(CloseReason::WriteFailed(error.kind())))?;
+        self.written_bytes += self.buffer.len() as u64;
         self.buffer.clear();
         self.oldest_event_time = None;
         Ok(())
@@ -242,7 +270,7 @@ impl EventCounts<AtomicU64> {
 mod tests {
     use std::io::BufReader;
 
-    use checker::{Function, History, Value};
+    use checker::{Function, Value};
 
     use super::*;
 
@@ -258,6 +286,25 @@ mod tests {
             version: None,
             error: None,
             waited: 0,
+        }
+    }
+
+    #[test]
+    fn a_history_that_is_read_in_steps_equals_its_file_and_earlier_copies_do_not_change() {
+        let dir = tempfile::tempdir().unwrap();
+        let recorder = Recorder::create(&dir.path().join("h"), RunClock::start()).unwrap();
+        let (mut events, mut kept) = (Vec::new(), Vec::new());
+        let clients = [(0, Kind::Invoke), (1, Kind::Invoke), (0, Kind::Ok), (1, Kind::Info)];
+        let clients = clients.map(|(process, kind)| event(process, kind));
+        for mut event in [act(Kind::Invoke, "begin")].into_iter().chain(clients) {
+            recorder.record(&mut event).unwrap();
+            events.push(event);
+            let history = recorder.read_history().unwrap();
+            assert_eq!(history.events(), events);
+            kept.extend((events.len() % 2 == 0).then_some((events.len(), history)));
+        }
+        for (count, history) in kept {
+            assert_eq!(history.stream().collect::<Vec<_>>(), events[..count]);
         }
     }
 

@@ -81,16 +81,16 @@ impl Prober<'_, '_> {
     /// Retries an update that has failed ever since the faults while other updates succeed, as when one shard is down.
     async fn probe_partial_outage(&mut self) -> Result<()> {
         let Some((outage, failed)) = self.workload_history.partial_outage() else { return Ok(()) };
-        let function = OperationKind::Named(failed.f.name().to_owned());
-        let outcomes = self.stats.by_kind.get(&function);
-        if outcomes.is_some_and(OperationSeries::had_errors_before_faults) {
+        let function = OperationKind::Named(failed.f().name().to_owned());
+        let series = self.stats.by_kind.get(&function);
+        if series.is_some_and(OperationSeries::had_errors_before_faults) {
             let subject =
                 format!("whether all of the cluster recovered: {outage}, as some did before");
             return self.run.recorder.record_unchecked(subject);
         }
-        let (f, key) = (failed.f.clone(), failed.key.clone().unwrap_or_default());
+        let (f, key) = (failed.f().clone(), failed.key().unwrap_or_default().to_owned());
         // `restore` rebuilds the request as the generator made it, from the form that the history records.
-        let update = self.workload.restore(Invocation { f, key, value: failed.argument.clone() });
+        let update = self.workload.restore(Invocation { f, key, value: failed.argument() });
         let mut retries = self.timer.retries(self.supervisor);
         loop {
             for node in &self.nodes.clone() {

@@ -105,7 +105,7 @@ pub(crate) async fn probe_availability(
     generators: &[SharedGenerator],
 ) -> Result<()> {
     let run @ RunContext { plan, .. } = supervisor.run;
-    let history = &run.recorder.read_history()?;
+    let history = &*run.recorder.read_history()?;
     let mut silent_nodes = BTreeSet::new();
     for (index, workload) in run.clients.workloads.clone().into_iter().enumerate() {
         let (mut nodes, mut others) = supervisor.members_by_placement(&plan.suite.workloads[index]);
@@ -225,22 +225,22 @@ impl Prober<'_, '_> {
     fn earlier_reads(&self) -> Vec<Invocation> {
         let reads =
             || self.workload_history.successes().filter(|it| it.kind == OperationKind::Read);
-        let plain_read = reads().find(|it| it.operation.f == Function::Read);
+        let plain_read = reads().find(|it| *it.operation.f() == Function::Read);
         let transactions = final_transactions(&*self.workload, self.history);
         let keyspace = &self.workload_history.keyspace;
         let unanswered = unanswered_reads(self.history).into_iter().filter_map(|read| {
-            let key = read.key.clone().filter(|key| is_in_keyspace(keyspace, key))?;
+            let key = read.key().filter(|key| is_in_keyspace(keyspace, key))?.to_owned();
             // A client need not support replica reads, so an ordinary read takes their place.
-            if read.f == Function::ReadReplica {
+            if *read.f() == Function::ReadReplica {
                 let ordinary = read_only_invocation(&*self.workload, plain_read?.operation)?;
                 return Some(Invocation { key, ..ordinary });
             }
             let is_same =
-                |it: &&Invocation| it.key == key && Function::named(it.f.name()) == read.f;
+                |it: &&Invocation| it.key == key && Function::named(it.f.name()) == *read.f();
             read_only_invocation(&*self.workload, read)
                 .or_else(|| transactions.iter().find(is_same).cloned())
         });
-        let answered = reads().rev().unique_by(|it| &it.operation.key);
+        let answered = reads().rev().unique_by(|it| it.operation.key());
         let answered =
             answered.filter_map(|it| read_only_invocation(&*self.workload, it.operation));
         unanswered.take(REREAD_KEYS).chain(answered.take(REREAD_KEYS)).collect()

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::notes::Period;
-use checker::{Function, Gap, History, Operation, Outcome, Reason};
+use checker::{Ended, Function, Gap, History, OperationRef, Reason};
 use plan::Plan;
 use plan::suite::{Load, Rate};
 use workloads::WorkloadSpec;
@@ -47,7 +47,7 @@ struct LoadCounts<'h> {
     ended: usize,
     /// The updates that clients abandoned on purpose (`abandon`), which say nothing about the server.
     abandoned: usize,
-    failures: Vec<&'h Operation>,
+    failures: Vec<OperationRef<'h>>,
 }
 
 impl LoadPeriod {
@@ -74,8 +74,8 @@ impl LoadPeriod {
         }
         let keyspace = spec.keyspace();
         let is_own =
-            |op: &&Operation| op.key.as_deref().is_some_and(|key| is_in_keyspace(keyspace, key));
-        let operations: Vec<_> = history.operations().iter().filter(is_own).collect();
+            |op: &OperationRef<'_>| op.key().is_some_and(|key| is_in_keyspace(keyspace, key));
+        let operations: Vec<_> = history.operation_refs().filter(is_own).collect();
         let mut counts = LoadCounts {
             expects_errors: matches!(spec, WorkloadSpec::Custom(_)),
             ..LoadCounts::default()
@@ -100,8 +100,8 @@ impl LoadPeriod {
                 "only {served} of {demand} operations of {keyspace} succeeded in {length:.1?} without faults ({cause})"
             )
         };
-        if let Some(last_failure) = counts.failures.last().filter(|_| served * 2 < counts.ended) {
-            let (node, error) = (last_failure.node.as_deref(), last_failure.error.as_deref());
+        if let Some(last) = counts.failures.last().filter(|_| served * 2 < counts.ended) {
+            let (node, error) = (last.node(), last.error());
             let cause = format!("{}: {}", node.unwrap_or("a node"), error.unwrap_or("no reply"));
             return Some(Reason::LowLoad.because(detail(&cause)).into());
         }
@@ -137,26 +137,26 @@ impl LoadPeriod {
 
 impl<'h> LoadCounts<'h> {
     /// Counts the operations of `period`, starting at the first one that succeeded.
-    fn add(&mut self, operations: &[&'h Operation], Range { start, end }: Range<u64>) {
-        let begins_in = |op: &Operation| (start..end).contains(&op.began);
+    fn add(&mut self, operations: &[OperationRef<'h>], Range { start, end }: Range<u64>) {
+        let begins_in = |op: &OperationRef<'_>| (start..end).contains(&op.began());
         let Some(first) = operations.iter().find(|op| op.is_ok() && begins_in(op)) else { return };
         let sent =
-            || operations.iter().copied().filter(|op| begins_in(op) && op.began >= first.began);
+            || operations.iter().copied().filter(|op| begins_in(op) && op.began() >= first.began());
         let ended =
-            || sent().filter(|op| op.ended.is_some_and(|at| at <= end) && !op.is_abandoned());
-        let working: BTreeSet<_> =
-            ended().filter(|op| op.is_ok()).map(|op| (&op.node, &op.f)).collect();
+            || sent().filter(|op| op.ended().is_some_and(|at| at <= end) && !op.is_abandoned());
+        let mut working = BTreeSet::new();
+        working.extend(ended().filter(|op| op.is_ok()).map(|op| (op.node(), op.f())));
         // An error counts only if that kind of operation (`f`) has also succeeded on that node, because a follower may
         // reject all writes. Aborted transactions do not count either, because conflicts cause them.
-        let is_failure = |op: &&Operation| {
+        let is_failure = |op: &OperationRef<'h>| {
             !op.is_ok()
-                && working.contains(&(&op.node, &op.f))
-                && !(op.outcome == Outcome::Fail && (self.expects_errors || op.f == Function::Txn))
+                && working.contains(&(op.node(), op.f()))
+                && !(op.outcome() == Ended::Fail
+                    && (self.expects_errors || *op.f() == Function::Txn))
         };
-
-        self.measured_time += end - first.began;
+        self.measured_time += end - first.began();
         self.waited +=
-            sent().map(|op| op.ended.map_or(end, |at| at.min(end)) - op.began).sum::<u64>();
+            sent().map(|op| op.ended().map_or(end, |at| at.min(end)) - op.began()).sum::<u64>();
         self.ended += ended().count();
         self.abandoned += sent().filter(|op| op.is_abandoned()).count();
         self.failures.extend(ended().filter(is_failure));
@@ -165,6 +165,7 @@ impl<'h> LoadCounts<'h> {
 
 #[cfg(test)]
 mod tests {
+    use checker::Operation;
     use serde_json::json;
 
     use super::*;

@@ -2,6 +2,7 @@
 //! the end of a normal run, `FinalReadRule` decides which of these *final reads* to send and when to retry.
 //! `shell::execute` sends them through the `FinalReader` below. To *drain* a queue is to dequeue until it is empty.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
@@ -57,8 +58,8 @@ impl Server {
 }
 
 impl FinalReader for Server {
-    fn history(&mut self) -> Result<History> {
-        self.session.history()
+    fn history(&mut self) -> Result<Arc<History>> {
+        self.session.history().map(Arc::new)
     }
 
     fn now(&mut self) -> CurrentTime {

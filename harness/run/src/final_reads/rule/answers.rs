@@ -1,10 +1,11 @@
 //! After the faults, the harness sends the *final reads* to each node, in repeated *rounds*. This file finds out which
 //! nodes answered in one round, and which required answers are missing. A *local* read returns a node's own copy.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use checker::notes::{Comparison, RoundKind};
-use checker::{AwaitedData, Operation, Reason, RecordedRound, Undecided, Value};
+use checker::{AwaitedData, OperationRef, Reason, RecordedRound, Undecided, Value};
 use itertools::Itertools as _;
 use workloads::Invocation;
 
@@ -19,7 +20,6 @@ pub(super) struct RoundAnswers<'a> {
     pub(super) round: &'a RecordedRound,
     /// When the round's last read ended, in nanoseconds since the run began.
     pub(super) ended: u64,
-    pub(super) keys: BTreeSet<String>,
     /// The nodes that answered no read, each with one of its errors. Some rounds retry only the keys that failed. A
     /// healthy node may fail all of those, so it is listed only if it was silent in the previous round too.
     pub(super) silent_nodes: BTreeMap<String, String>,
@@ -59,6 +59,49 @@ enum RequiredAnswers<'a> {
     Nodes(&'a [String]),
 }
 
+/// Each node's last attempt of the requests of a round.
+struct LastAttempts<'h> {
+    /// By key and request, and then by node.
+    reads: BTreeMap<(Option<&'h str>, String), BTreeMap<&'h str, OperationRef<'h>>>,
+    /// The largest number of nodes that answered the same request.
+    most_answers: usize,
+}
+
+impl<'h> LastAttempts<'h> {
+    /// Unless it `keeps_all`, leaves out the requests that every node has answered, because a round may have millions.
+    fn of(operations: &[OperationRef<'h>], kind: RoundKind, keeps_all: bool) -> LastAttempts<'h> {
+        // A drain, which empties a queue, sends many requests for one key, which count as one.
+        let request = |read: OperationRef<'_>| match kind {
+            RoundKind::Transactions => format!("{} {}", read.f(), read.argument()),
+            _ => String::new(),
+        };
+        let mut numbers = BTreeMap::new();
+        let mut number_of = |read| {
+            let next = numbers.len() as u32;
+            *numbers.entry(request(read)).or_insert(next)
+        };
+        let mut attempts = Vec::with_capacity(operations.len());
+        for (index, &read) in (0_u32..).zip(operations) {
+            let number = if kind == RoundKind::Transactions { number_of(read) } else { 0 };
+            attempts.push(((read.entry().key, number), read.entry().node, Reverse(index)));
+        }
+        attempts.sort_unstable();
+        attempts.dedup_by_key(|&mut (request, node, _)| (request, node));
+        let mut last = LastAttempts { reads: BTreeMap::new(), most_answers: 0 };
+        for group in attempts.chunk_by(|one, other| one.0 == other.0) {
+            let reads = || group.iter().map(|(.., Reverse(index))| operations[*index as usize]);
+            last.most_answers = last.most_answers.max(reads().filter(|it| it.is_ok()).count());
+            if keeps_all || !reads().all(is_answered) {
+                for read in reads() {
+                    let by_node = last.reads.entry((read.key(), request(read))).or_default();
+                    by_node.insert(node_of(read), read);
+                }
+            }
+        }
+        last
+    }
+}
+
 impl<'a> RoundAnswers<'a> {
     pub(super) fn evaluate(
         cx: &RuleContext<'_>,
@@ -68,25 +111,20 @@ impl<'a> RoundAnswers<'a> {
     ) -> RoundAnswers<'a> {
         let kind = round.note.reads;
         let required = RequiredAnswers::for_round(cx, workload, kind);
-        let operations = round.operations(cx.history);
-        // Keep each node's last attempt for each key. Different transactions on one key are kept apart.
-        let request = |read: &Operation| match kind {
-            RoundKind::Transactions => format!("{} {}", read.f, read.argument),
-            _ => String::new(),
-        };
-        let mut reads = BTreeMap::<_, BTreeMap<_, _>>::new();
-        for read in &operations {
-            reads.entry((&read.key, request(read))).or_default().insert(node_of(read), read);
+        let operations = round.reads(cx.history).collect_vec();
+        let is_compared = kind == RoundKind::Transactions && cx.must_compare_replicas();
+        let LastAttempts { reads, most_answers } = LastAttempts::of(&operations, kind, is_compared);
+        let mut silent = BTreeMap::new();
+        for failure in operations.iter().filter(|read| !is_answered(**read)) {
+            silent.entry(node_of(*failure)).or_insert(*failure);
         }
-        let mut silent: BTreeMap<_, _> =
-            operations.iter().rev().map(|it| (node_of(it), it)).collect();
-        for answer in operations.iter().filter(|read| is_answered(read)) {
-            silent.remove(node_of(answer));
-        }
+        silent.retain(|node, _| {
+            !operations.iter().any(|read| node_of(*read) == *node && is_answered(*read))
+        });
         if let Some(previous) = previous.filter(|_| round.note.is_sample) {
             silent.retain(|node, _| previous.silent_nodes.contains_key(*node));
         }
-        let is_silent = |read: &Operation| silent.contains_key(node_of(read));
+        let is_silent = |read: OperationRef<'_>| silent.contains_key(node_of(read));
         let missing_answers: Vec<_> =
             reads.values().flat_map(|attempts| required.missing(attempts, is_silent)).collect();
         let awaits_recovery = if kind == RoundKind::Drain && !silent.is_empty() {
@@ -94,26 +132,25 @@ impl<'a> RoundAnswers<'a> {
             let workload_history = WorkloadHistory::new(&*workload.workload, cx.history);
             silent.keys().any(|node| workload_history.was_served_by(node))
         } else {
-            missing_answers.iter().any(|read| is_silent(read))
+            missing_answers.iter().any(|read| is_silent(*read))
         };
-        let counts = reads.values().map(|nodes| nodes.values().filter(|read| read.is_ok()).count());
-        let comparison =
-            (kind == RoundKind::Transactions && cx.must_compare_replicas()).then(|| {
-                let reads = reads.values().filter_map(replies);
-                compare_replies(&*workload.workload, cx.history, reads)
-            });
+        let comparison = is_compared.then(|| {
+            let replies = reads.values().filter_map(replies).collect_vec();
+            let reads =
+                replies.iter().map(|(read, values)| (read.clone(), values.iter().collect()));
+            compare_replies(&*workload.workload, cx.history, reads)
+        });
         let silent_errors = silent.into_values().map(MissingAnswer::from_read);
         let mut answers = RoundAnswers {
             comparison,
             round,
-            ended: operations.iter().filter_map(|read| read.ended).max().unwrap_or(round.began),
-            keys: operations.iter().filter_map(|read| read.key.clone()).collect(),
+            ended: operations.iter().filter_map(|read| read.ended()).max().unwrap_or(round.began),
             silent_nodes: silent_errors.map(|answer| (answer.node, answer.error)).collect(),
             missing_answers: missing_answers.into_iter().map(MissingAnswer::from_read).collect(),
             awaits_recovery,
-            most_answers: counts.max().unwrap_or_default(),
-            has_unsupported_error: operations.iter().any(|read| has_error(read, NOT_SUPPORTED)),
-            has_not_replica_error: operations.iter().any(|read| has_error(read, NOT_A_REPLICA)),
+            most_answers,
+            has_unsupported_error: operations.iter().any(|read| has_error(*read, NOT_SUPPORTED)),
+            has_not_replica_error: operations.iter().any(|read| has_error(*read, NOT_A_REPLICA)),
         };
         answers.add_comparison(&required);
         answers
@@ -192,23 +229,23 @@ impl<'a> RequiredAnswers<'a> {
     /// Given each node's attempt of one read, returns the failed attempts that leave this requirement unmet.
     fn missing<'o>(
         &self,
-        reads: &BTreeMap<&str, &'o Operation>,
-        is_silent: impl Fn(&Operation) -> bool,
-    ) -> Vec<&'o Operation> {
+        reads: &BTreeMap<&str, OperationRef<'o>>,
+        is_silent: impl Fn(OperationRef<'o>) -> bool,
+    ) -> Vec<OperationRef<'o>> {
         let answers = reads.values().filter(|it| it.is_ok()).count();
-        let failures = reads.values().copied().filter(|it| !is_answered(it));
+        let failures = reads.values().copied().filter(|it| !is_answered(*it));
         let are_too_few = |count: usize| count == 0 || answers < count;
         match *self {
             RequiredAnswers::Replicas(count) if are_too_few(count) => failures.collect(),
             RequiredAnswers::RespondingReplicas(count) if are_too_few(count) => {
-                failures.filter(|it| !is_silent(it)).collect()
+                failures.filter(|it| !is_silent(*it)).collect()
             }
             RequiredAnswers::Nodes(nodes) => {
                 let (needed, others): (Vec<_>, Vec<_>) =
-                    failures.partition(|it| nodes.iter().any(|name| name == node_of(it)));
+                    failures.partition(|it| nodes.iter().any(|name| name == node_of(*it)));
                 if needed.is_empty() && answers == 0 {
                     // Report one failure, preferably of a node that answers other keys: its error says more.
-                    return Vec::from_iter(others.into_iter().min_by_key(|it| is_silent(it)));
+                    return Vec::from_iter(others.into_iter().min_by_key(|it| is_silent(*it)));
                 }
                 needed
             }
@@ -220,34 +257,35 @@ impl<'a> RequiredAnswers<'a> {
 }
 
 impl MissingAnswer {
-    fn from_read(read: &Operation) -> MissingAnswer {
+    fn from_read(read: OperationRef<'_>) -> MissingAnswer {
         MissingAnswer {
             node: node_of(read).to_owned(),
-            function: read.f.name().to_owned(),
-            key: read.key.clone().unwrap_or_default(),
-            error: read.error.clone().unwrap_or_else(|| NO_REPLY.to_owned()),
+            function: read.f().name().to_owned(),
+            key: read.key().unwrap_or_default().to_owned(),
+            error: read.error().unwrap_or(NO_REPLY).to_owned(),
         }
     }
 }
 
 /// Given each node's attempt of one read, returns the read and the successful replies.
-fn replies<'o>(reads: &BTreeMap<&str, &'o Operation>) -> Option<(Invocation, Vec<&'o Value>)> {
-    let Operation { f, key, argument, .. } = reads.values().next()?;
-    let read = Invocation { f: f.clone(), key: key.clone()?, value: argument.clone() };
+fn replies(reads: &BTreeMap<&str, OperationRef<'_>>) -> Option<(Invocation, Vec<Value>)> {
+    let first = reads.values().next()?;
+    let read =
+        Invocation { f: first.f().clone(), key: first.key()?.to_owned(), value: first.argument() };
     Some((read, reads.values().filter_map(|it| it.reply()).collect()))
 }
 
-fn node_of(read: &Operation) -> &str {
-    read.node.as_deref().unwrap_or_default()
+fn node_of(read: OperationRef<'_>) -> &str {
+    read.node().unwrap_or_default()
 }
 
 /// Whether `read` succeeded or was definitely declined, so that a retry cannot change the result.
-fn is_answered(read: &Operation) -> bool {
+fn is_answered(read: OperationRef<'_>) -> bool {
     read.is_ok()
         || !read.is_coordinated()
             && (has_error(read, NOT_A_REPLICA) || has_error(read, NOT_SUPPORTED))
 }
 
-fn has_error(read: &Operation, prefix: &str) -> bool {
-    read.error.as_ref().is_some_and(|it| it.starts_with(prefix))
+fn has_error(read: OperationRef<'_>, prefix: &str) -> bool {
+    read.error().is_some_and(|it| it.starts_with(prefix))
 }

@@ -2,10 +2,11 @@
 //! faults. Some checkers state an [`Obligation`] for each key: the data that reads must return by a deadline. An unmet
 //! obligation is *pending* until then, and *violated* afterwards. Other checkers tell only whether any data is missing.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use checker::notes::{RoundKind, TargetState};
-use checker::{Convergence, Obligation, Obligations, Reason, Status, Verdict};
+use checker::{Convergence, Obligation, Obligations, OperationRef, Reason, Status, Verdict};
 
 use super::answers::RoundAnswers;
 use super::differences::propagation_deadline;
@@ -47,12 +48,14 @@ impl MissedObligations {
             misses.differing_key = differing.next().map(|obligation| obligation.key.clone());
             obligations.extend(equality);
         }
+        let read_keys: LazyCell<BTreeSet<_>, _> =
+            LazyCell::new(|| last.round.reads(cx.history).filter_map(OperationRef::key).collect());
         for Obligation { key, status, went_back, .. } in obligations {
             misses.is_violated |= status == Status::Violated;
             misses.has_regressed |= went_back && status != Status::Violated;
             // A round that reads only a sample says nothing new about the other keys, and a full round follows it.
             if let Status::Pending { due } = status
-                && last.keys.contains(&key)
+                && read_keys.contains(key.as_str())
             {
                 misses.pending_keys.push((key, due));
             }

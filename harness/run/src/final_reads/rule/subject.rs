@@ -67,7 +67,7 @@ impl CheckedWorkload {
     /// Returns what a round of this `kind` sends to each node. It is empty if the workload skips such rounds.
     pub(super) fn invocations(&self, cx: &RuleContext<'_>, kind: RoundKind) -> Vec<Invocation> {
         let history = cx.history;
-        let reads = self.workload.describe().replica_reads(&history.keys(self.keyspace()));
+        let local = || self.workload.describe().replica_reads(&history.keys(self.keyspace()));
         let transactions = || final_transactions(&*self.workload, history);
         // Transactions and drains wait for convergence, because a lagging replica may legally return stale data.
         let has_waited = cx.cluster_state.target != TargetState::Unsettled
@@ -75,10 +75,12 @@ impl CheckedWorkload {
         match kind {
             RoundKind::Local if cx.rounds.lacks_local_reads(self.keyspace()) => Vec::new(),
             // On this target, an ordinary read shows a node's own copy while the node is cut off from the others.
-            RoundKind::Local if cx.isolated_reads == Some(IsolatedRead::Read) => as_ordinary(reads),
-            RoundKind::Local => reads,
+            RoundKind::Local if cx.isolated_reads == Some(IsolatedRead::Read) => {
+                as_ordinary(local())
+            }
+            RoundKind::Local => local(),
             RoundKind::Comparison if cx.must_compare_replicas() => transactions(),
-            RoundKind::Ordinary if self.needs_ordinary_reads(cx) => as_ordinary(reads),
+            RoundKind::Ordinary if self.needs_ordinary_reads(cx) => as_ordinary(local()),
             RoundKind::Transactions if has_waited => transactions(),
             RoundKind::Drain if has_waited => first_drain_operations(&*self.workload, history),
             _ => Vec::new(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::pin::pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -89,7 +90,7 @@ impl Scenario {
         }
         let history = simulation.history().unwrap();
         let findings = derive_findings(&plan, &history, &Budget::default());
-        Outcome { findings, history, duration }
+        Outcome { findings, history: Arc::unwrap_or_clone(history), duration }
     }
 
     fn plan(&self) -> Plan {
@@ -323,8 +324,8 @@ impl Simulation<'_> {
 }
 
 impl FinalReader for Simulation<'_> {
-    fn history(&mut self) -> Result<History> {
-        Ok(History::from_events(self.events.iter().cloned())?)
+    fn history(&mut self) -> Result<Arc<History>> {
+        Ok(Arc::new(History::from_events(self.events.iter().cloned())?))
     }
 
     fn now(&mut self) -> CurrentTime {
