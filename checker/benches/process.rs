@@ -50,10 +50,15 @@ pub(crate) fn memory() -> u64 {
 
 /// Returns the peak memory of a running process, in megabytes.
 pub(crate) fn memory_of(process: u32) -> Option<u64> {
+    Some(kilobytes_of(process)? / 1_000)
+}
+
+/// Returns the peak memory of a running process, in kilobytes.
+pub(crate) fn kilobytes_of(process: u32) -> Option<u64> {
     let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
-    let kilobytes: u64 = line.trim().trim_end_matches(" kB").parse().ok()?;
-    Some(kilobytes * 1024 / 1_000_000)
+    let kibibytes: u64 = line.trim().trim_end_matches(" kB").parse().ok()?;
+    Some(kibibytes * 1024 / 1_000)
 }
 
 /// Returns the load of the machine.

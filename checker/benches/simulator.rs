@@ -16,6 +16,11 @@ pub(crate) trait System {
 
     /// Executes `request` and returns the reply.
     fn execute(&mut self, client: usize, request: &Request, rng: &mut ChaCha8Rng) -> Value;
+
+    /// Whether the system is in an outage, during which most requests time out.
+    fn is_unavailable(&self) -> bool {
+        false
+    }
 }
 
 pub(crate) struct Request {
@@ -66,7 +71,7 @@ impl Workload {
                 continue;
             };
             // There are two chances for a timeout: before and after the request is executed.
-            if rng.random_bool(self.timeouts / 2.0) {
+            if rng.random_bool(if system.is_unavailable() { 0.5 } else { self.timeouts / 2.0 }) {
                 record(Kind::Info, &request, request.argument.clone());
                 client.timeouts += 1;
                 client.delayed = (client.reply.take().is_none() && rng.random()).then_some(request);
