@@ -1,7 +1,12 @@
 //! Tests which earlier updates of a register an update must win over.
 
 use checker::{Checker, Conflicts, History, LostWrites, Reason, Resurrection, Verdict};
+use rand::RngExt;
 use serde_json::{Value, json};
+use test_size::scaled;
+
+use crate::stores::seeds;
+use crate::support::rng;
 
 const RULES: [Conflicts; 4] =
     [Conflicts::RealTime, Conflicts::WallClock, Conflicts::LogicalClock, Conflicts::Session];
@@ -142,4 +147,155 @@ fn a_key_needs_all_its_replicas_however_many_nodes_disown_it() {
         assert_eq!(finding.verdict() == Verdict::Valid, is_valid, "{}", finding.summary);
         assert_eq!(finding.reasons().contains(&Reason::ReplicaCount), !is_valid);
     }
+}
+
+/// An operation on a register, with its times in ticks. Zero stands for nil.
+#[derive(Clone, Copy, Debug)]
+struct Call {
+    process: usize,
+    node: Option<u32>,
+    f: &'static str,
+    value: usize,
+    begin: usize,
+    end: usize,
+    is_ok: bool,
+}
+
+/// Three of these are just over the resolution of a wall clock.
+const TICK: usize = 350_000;
+
+/// Overlapping operations, the last of which reads a replica, and the ticks at which clocks were
+/// skewed.
+#[derive(Debug)]
+struct Scenario {
+    calls: Vec<Call>,
+    skews: Vec<[usize; 2]>,
+}
+
+impl Scenario {
+    fn draw(seed: u64) -> Scenario {
+        let (rng, mut calls) = (&mut rng(seed), Vec::<Call>::new());
+        let (mut processes, mut idle_from) = ([0, 1, 2], [0; 3]);
+        let count = rng.random_range(3..10);
+        for at in 1..=count {
+            let client = rng.random_range(0..3);
+            let begin = idle_from[client].max(calls.last().map_or(0, |it| it.begin)) + 1;
+            let begin = if at == count { idle_from.iter().sum::<usize>() + 1 } else { begin };
+            let earlier = calls.get(rng.random_range(0..=calls.len())).map_or(0, |it| it.value);
+            let (f, value) = match rng.random_range(0..7) {
+                _ if at == count => ("read-replica", earlier),
+                0 | 1 => ("read", earlier),
+                2 | 3 => ("delete", 0),
+                _ => ("write", if seed % 2 == 0 { at } else { 1 + at % 2 }),
+            };
+            let node = (seed % 5 > 0).then(|| rng.random_range(1..3));
+            let (end, is_ok) =
+                (begin + rng.random_range(1..4), at == count || rng.random_bool(0.9));
+            calls.push(Call { process: processes[client], node, f, value, begin, end, is_ok });
+            idle_from[client] = end;
+            processes[client] += if is_ok { 0 } else { 3 };
+        }
+        let skew = |_| [0, rng.random_range(1..6)].map(|it| it + seed as usize % 7);
+        let mut skews: Vec<_> = (0..seed % 3).map(skew).collect();
+        skews.iter_mut().skip(1).for_each(|skew| *skew = skew.map(|it| it + seed as usize % 11));
+        Scenario { calls, skews }
+    }
+
+    /// Within a tick, invocations come first, then faults, then completions.
+    fn history(&self) -> History {
+        let mut events = Vec::new();
+        for call in &self.calls {
+            let value = Some(call.value).filter(|it| *it > 0);
+            let outcome = if call.is_ok { "ok" } else { "info" };
+            let argument = value.filter(|_| call.f == "write");
+            for (kind, time, value) in
+                [("invoke", call.begin * TICK, argument), (outcome, call.end * TICK + 2, value)]
+            {
+                events.push(json!({
+                    "time": time, "process": call.process, "type": kind, "f": call.f, "key": "k:1",
+                    "node": call.node.map(|it| format!("n{it}")), "value": value,
+                }));
+            }
+        }
+        for (fault, skew) in (1..).zip(&self.skews) {
+            for (f, tick) in ["begin", "end"].into_iter().zip(skew) {
+                events.extend(["invoke", "info"].map(|kind| {
+                    json!({
+                        "time": tick * TICK + 1, "process": "nemesis", "type": kind, "f": f,
+                        "value": { "fault": fault, "kind": "clock", "nodes": ["n1"] },
+                    })
+                }));
+            }
+        }
+        events.sort_by_key(|event| event["time"].as_u64());
+        let lines: Vec<String> = events.iter().map(Value::to_string).collect();
+        History::parse(lines.join("\n").as_bytes()).unwrap()
+    }
+
+    fn wins(&self, rule: Conflicts, later: &Call, earlier: &Call) -> bool {
+        let is_skewed =
+            |it: &Call| self.skews.iter().any(|[from, to]| it.begin <= *to && *from <= it.end);
+        let reads = self
+            .calls
+            .iter()
+            .filter(|it| it.f == "read" && it.value == earlier.value && it.value > 0);
+        let mut sights =
+            reads.chain([earlier]).filter(|it| it.precedes(later) && it.node == later.node);
+        let is_ordered = match rule {
+            Conflicts::RealTime => true,
+            Conflicts::WallClock => {
+                earlier.end + 3 <= later.begin && !is_skewed(earlier) && !is_skewed(later)
+            }
+            Conflicts::LogicalClock if later.node.is_some() => sights.next().is_some(),
+            _ => sights.any(|it| it.process == later.process),
+        };
+        later.is_ok && earlier.precedes(later) && is_ordered
+    }
+
+    fn updates(&self) -> impl Iterator<Item = &Call> {
+        self.calls.iter().filter(|it| ["write", "delete"].contains(&it.f))
+    }
+
+    fn loses_a_write(&self, rule: Conflicts) -> bool {
+        let held = self.calls.last().unwrap().value;
+        let mut sources = self.updates().filter(|it| it.value == held);
+        self.updates().any(|it| it.is_ok)
+            && sources.all(|source| self.updates().any(|it| self.wins(rule, it, source)))
+    }
+
+    fn resurrects(&self, rule: Conflicts) -> bool {
+        let mut reads =
+            self.calls.iter().filter(|it| it.f.starts_with("read") && it.is_ok && it.value > 0);
+        reads.any(|read| {
+            let sources =
+                || self.updates().filter(|it| it.value == read.value && it.begin <= read.end);
+            let mut deletes = self.updates().filter(|it| it.f == "delete" && it.precedes(read));
+            (rule == Conflicts::RealTime || sources().count() == 1)
+                && deletes.any(|delete| sources().all(|source| self.wins(rule, delete, source)))
+        })
+    }
+}
+
+impl Call {
+    fn precedes(&self, other: &Call) -> bool {
+        self.is_ok && self.end < other.begin
+    }
+}
+
+#[test]
+fn every_rule_agrees_with_a_comparison_of_all_pairs() {
+    let mut counts = [[0; 2]; 4];
+    for seed in seeds(0..6_000) {
+        let scenario = Scenario::draw(seed);
+        let history = scenario.history();
+        for (rule, counts) in RULES.into_iter().zip(&mut counts) {
+            let lost = LostWrites::new("k").with_conflicts(rule).check(&history);
+            let back = Resurrection::new("k").with_conflicts(rule).check(&history);
+            let found = [lost, back].map(|it| it.verdict() == Verdict::Invalid);
+            let expected = [scenario.loses_a_write(rule), scenario.resurrects(rule)];
+            assert_eq!(found, expected, "seed {seed}: {rule:?} {scenario:#?}");
+            counts.iter_mut().zip(found).for_each(|(count, found)| *count += usize::from(found));
+        }
+    }
+    assert!(counts.as_flattened().iter().all(|count| *count >= scaled(20)), "{counts:?}");
 }

@@ -17,6 +17,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use test_size::{sample, scaled};
 
+use crate::stores::seeds;
 use crate::support::rng;
 
 const NODES: usize = 3;
@@ -359,4 +360,46 @@ fn who_replaced_a_sibling_must_be_known() {
     // A client that retries can read its own first attempt.
     let had_read_itself = [(Some(1), &[][..]), (Some(2), &[2]), (None, &[1, 2])];
     assert_eq!(judge(&had_read_itself), Verdict::Valid);
+}
+
+/// Returns the values that `operation` shows.
+fn shown(operation: &Operation) -> &[i64] {
+    operation.reply().and_then(Value::elements).unwrap_or_default()
+}
+
+#[test]
+fn missed_and_false_siblings_agree_with_a_comparison_of_all_operations() {
+    let (mut stale, mut forked) = (0, 0);
+    for seed in seeds(0..3_000) {
+        let (history, ..) = live([Honesty::Loses, Honesty::Forks][seed as usize % 2], seed);
+        let all = history.operations();
+        let updates = || all.iter().filter(|it| it.is_update() && it.may_have_happened());
+        let writes = || updates().filter_map(|it| Some((it, it.argument.number()?)));
+        let misses = |read: &Operation, (write, value): (&Operation, i64)| {
+            let may_replace = |update: &Operation| {
+                let is_blind = !update.is_ok() && Some(write.invoked) < update.completed;
+                Some(update.invoked) < read.completed
+                    && (is_blind || shown(update).contains(&value))
+            };
+            write.precedes(read) && !shown(read).contains(&value) && !updates().any(may_replace)
+        };
+        let mut sights = all.iter().filter(|it| it.is_ok() && it.f != Function::ReadReplica);
+        let is_stale = sights.any(|read| writes().any(|write| misses(read, write)));
+        let finding = StaleReads::new("k").check(&history);
+        assert_eq!(finding.verdict() == Verdict::Invalid, is_stale, "seed {seed}: {finding:#?}");
+        let is_forked = |read: &&Operation| {
+            let mut beside = writes().filter(|(_, value)| shown(read).contains(value));
+            beside.any(|(by, _)| shown(by).iter().any(|value| shown(read).contains(value)))
+        };
+        let count = all.iter().filter(is_forked).count();
+        let summary = FalseSiblings::new("k").check(&history).summary;
+        let is_empty = !summary.contains("at once");
+        assert!(
+            is_empty && count == 0 || summary.contains(&format!("at once, {count} of")),
+            "seed {seed}: {summary}"
+        );
+        stale += usize::from(is_stale);
+        forked += usize::from(count > 0);
+    }
+    assert!(stale > scaled(100) && forked > scaled(100), "{stale} {forked}");
 }

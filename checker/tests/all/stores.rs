@@ -92,6 +92,14 @@ pub(crate) fn history_of(deeds: &[Deed]) -> History {
     History::from_events(events).expect("sessions run one operation at a time")
 }
 
+/// Returns a sample of `usual`, or as many seeds as `SCHISM_TEST_SEEDS` asks for.
+pub(crate) fn seeds(usual: std::ops::Range<u64>) -> Vec<u64> {
+    match std::env::var("SCHISM_TEST_SEEDS") {
+        Ok(count) => (usual.start..).take(count.parse().unwrap()).collect(),
+        Err(_) => test_size::sample(usual).collect(),
+    }
+}
+
 /// Parameters of the random operations.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Draw {

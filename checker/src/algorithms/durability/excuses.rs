@@ -47,10 +47,16 @@ impl Excuses {
         }
         let usage = Usage::of(key);
         let mut unseen = HashMap::new();
+        let mut counts = HashMap::<Effect, usize>::new();
         for update in updates.clone().filter(|it| !it.is_ok()) {
-            let effect = Effect::of(key, &update, usage);
-            let is_ambiguous = matches!(effect, Effect::Any | Effect::Value(Datum::Nil))
-                || updates.clone().filter(|it| Effect::of(key, it, usage) == effect).count() > 1;
+            counts.insert(Effect::of(key, &update, usage), 0);
+        }
+        for update in updates {
+            counts.entry(Effect::of(key, &update, usage)).and_modify(|count| *count += 1);
+        }
+        for (effect, count) in counts {
+            let is_ambiguous =
+                matches!(effect, Effect::Any | Effect::Value(Datum::Nil)) || count > 1;
             unseen.insert(effect, Sight { is_ambiguous, first: None });
         }
         let of_clients = key.acts().take(key.len() - key.final_acts().len());

@@ -6,7 +6,7 @@
 //! ```text
 //! set        every later read shows an element that was added                elements, set
 //! register   a value stays until a later write replaces it                   overwrites, register, superseded
-//!            which writes count as later depends on the store                conflicts
+//!            which writes count as later depends on the store                conflicts, winners
 //! siblings   a value stays until an update that had read it replaces it      siblings
 //! any        a value that is read was written, and by then                   origin
 //!            a deleted or replaced value does not return                     removals
@@ -35,6 +35,7 @@ mod set;
 mod siblings;
 mod superseded;
 mod usage;
+mod winners;
 
 pub(crate) use agreement::{Agreement, agree};
 pub use conflicts::Conflicts;

@@ -80,6 +80,12 @@ impl<'k, 'h> Origins<'k, 'h> {
         self.values.len()
     }
 
+    /// Returns the first update to begin for each value, by its index.
+    pub(crate) fn first_writers(&self) -> impl Iterator<Item = Act<'h>> {
+        let starts = self.starts[..self.values()].iter();
+        starts.map(|start| self.key.act(self.writers[*start as usize].number))
+    }
+
     fn writers(&self, value: Datum) -> &[Writer] {
         let Some(value) = self.values.find(value) else { return &[] };
         &self.writers[self.starts[value] as usize..self.starts[value + 1] as usize]

@@ -3,9 +3,9 @@
 //! A replica must hold the value of a write that no acknowledged write certainly followed. It may
 //! hold nothing only if no write was acknowledged at all, or if the last write may be a delete.
 
-use super::conflicts::Winner;
 use super::key::{Act, Key};
 use super::overwrites::Overwrites;
+use super::winners::{Winner, Winners};
 use crate::finding::Anomaly;
 use crate::histories::prose::{LabelledOperations, shorten};
 use crate::ledger::{Datum, Ledger};
@@ -28,11 +28,13 @@ pub(crate) fn lost_write<'h>(key: &Key<'h>, copy: &Act<'h>) -> Option<Anomaly> {
     let lost = Overwrites::of(due()).first_after(settled)?;
     let mut winner = None;
     if !key.precedence().is_real_time() {
-        // The winner over the last of them is the one that explains the loss.
+        let winners = Winners::of(key, due());
         able.sort_by_key(Act::end);
-        for write in &able {
-            winner = Some(key.precedence().first_over(key.acts(), write, due())?);
+        if !winners.are_over_all(&able) {
+            return None;
         }
+        // The winner over the last of them is the one that explains the loss.
+        winner = able.last().and_then(|write| winners.first_over(write));
     }
     Some(explain(&able, &winner.map_or(lost, |it| it.update), copy, winner))
 }

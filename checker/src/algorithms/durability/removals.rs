@@ -24,10 +24,12 @@
 //! value of a register, but among siblings a blind write stands beside the values that it has not
 //! read.
 
-use super::conflicts::Winner;
+use std::cell::OnceCell;
+
 use super::key::{Act, Key, Role};
 use super::origin::Origins;
 use super::overwrites::Overwrites;
+use super::winners::{Winner, Winners};
 use crate::ledger::Datum;
 
 /// The updates that removed values of one key, and when that was certain.
@@ -37,6 +39,9 @@ pub(crate) struct Removals<'k, 'h> {
     /// For each value, by its index, the update acknowledged first that had read it.
     by_sight: Vec<Option<u32>>,
     by_time: Overwrites<'h>,
+    /// For each value, by its index, the first removal that must win over its first write. Computed
+    /// only if real time finds a violation that the rule may withdraw.
+    by_rule: OnceCell<Vec<Option<Winner<'h>>>>,
 }
 
 /// A value that was read although it had been removed.
@@ -74,7 +79,7 @@ impl<'k, 'h> Removals<'k, 'h> {
             }
         }
         let by_time = Overwrites::of(removals());
-        Removals { key, origins, by_sight, by_time }
+        Removals { key, origins, by_sight, by_time, by_rule: OnceCell::new() }
     }
 
     /// Returns the first value in `read` that had been removed when `read` began.
@@ -90,20 +95,24 @@ impl<'k, 'h> Removals<'k, 'h> {
             let is_gone = removal.number != write.number && removal.precedes(&read);
             is_gone.then_some(Return { read, value, write, removal, by_sight, winner: None })
         };
-        let seen = self.by_sight[self.origins.number(value)?].filter(|_| able.count == 1);
+        let number = self.origins.number(value)?;
+        let seen = self.by_sight[number].filter(|_| able.count == 1);
         let later = || {
             let first = found(self.by_time.first_after(write.end())?, false)?;
-            let (key, precedence) = (self.key, self.key.precedence());
-            if precedence.is_real_time() {
+            if self.key.precedence().is_real_time() {
                 return Some(first);
             }
-            let removals = key.acts().filter(takes_away);
             // Of several writes of the value, an earlier one may be what this removal need not win over.
             let winner =
-                precedence.first_over(key.acts(), &write, removals).filter(|_| able.count < 2)?;
+                self.by_rule.get_or_init(|| self.winners())[number].filter(|_| able.count < 2)?;
             Some(Return { winner: Some(winner), ..found(winner.update, false)? })
         };
         seen.and_then(|removal| found(self.key.act(removal), true)).or_else(later)
+    }
+
+    fn winners(&self) -> Vec<Option<Winner<'h>>> {
+        let winners = Winners::of(self.key, self.key.acts().filter(takes_away));
+        self.origins.first_writers().map(|write| winners.first_over(&write)).collect()
     }
 }
 

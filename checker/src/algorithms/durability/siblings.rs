@@ -24,6 +24,8 @@
 //! Source: Preguiça et al., "Dotted Version Vectors", 2012, §4 (a write replaces what its context
 //! saw).
 
+use std::iter::successors;
+
 use hashbrown::HashSet;
 
 use super::key::{Act, Key, Moment, Role};
@@ -36,6 +38,9 @@ use crate::ledger::{Datum, Entry};
 pub(crate) struct RequiredWrites<'h> {
     /// Sorted by end.
     writes: Vec<Due<'h>>,
+    /// A binary tree over `writes`, with its root at 1 and its leaves in the second half. Each node
+    /// has the latest `replaced` below it.
+    latest: Vec<Moment>,
     blind: Blind,
 }
 
@@ -69,7 +74,13 @@ impl<'h> RequiredWrites<'h> {
         };
         let mut writes: Vec<Due<'_>> = writes.map(due).collect();
         writes.sort_by_key(|due| due.write.end());
-        RequiredWrites { writes, blind: Blind::of(key) }
+        let leaves = writes.len().next_power_of_two();
+        let mut latest = vec![0; 2 * leaves];
+        latest[leaves..].iter_mut().zip(&writes).for_each(|(leaf, due)| *leaf = due.replaced);
+        for node in (1..leaves).rev() {
+            latest[node] = latest[2 * node].max(latest[2 * node + 1]);
+        }
+        RequiredWrites { writes, latest, blind: Blind::of(key) }
     }
 
     /// Returns the first acknowledged write whose value `read` must show and does not.
@@ -77,11 +88,28 @@ impl<'h> RequiredWrites<'h> {
         let shown = sorted(read)?;
         let (now, read_until) = (read.end(), self.blind.read_until(read.end()));
         let acknowledged = self.writes.partition_point(|due| due.write.end() < read.begin());
-        let missed = self.writes[..acknowledged].iter().find(|due| {
-            let is_there = due.replaced >= now && due.write.begin() >= read_until;
-            is_there && !due.is_among(&shown)
-        });
+        let first = self.writes.partition_point(|due| due.write.end() < read_until);
+        let unreplaced = successors(self.unreplaced(first, now), |at| self.unreplaced(at + 1, now));
+        let mut candidates =
+            unreplaced.take_while(|at| *at < acknowledged).map(|at| &self.writes[at]);
+        let missed =
+            candidates.find(|due| due.write.begin() >= read_until && !due.is_among(&shown));
         missed.map(|due| due.write)
+    }
+
+    /// Returns the first index from `first` on of a write that no update had read before `now`.
+    fn unreplaced(&self, first: usize, now: Moment) -> Option<usize> {
+        self.writes.get(first)?;
+        let leaves = self.latest.len() / 2;
+        let mut node = leaves + first;
+        while self.latest[node] < now {
+            // Moves to the largest subtree that begins right after this one.
+            node = Some((node + 1) >> (node + 1).trailing_zeros()).filter(|next| *next > 1)?;
+        }
+        while node < leaves {
+            node = 2 * node + usize::from(self.latest[2 * node] < now);
+        }
+        Some(node - leaves)
     }
 
     /// Returns an anomaly for the first acknowledged write whose value `copy` must hold and does

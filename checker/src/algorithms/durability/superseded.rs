@@ -27,6 +27,8 @@ struct StuckRead<'h> {
 
 /// Applies the rule to the ordinary reads of a register, and explains a violation.
 pub(crate) fn decide_superseded<'h>(key: &Key<'h>) -> Option<(Decision<'h>, Option<Anomaly>)> {
+    let ordinary = Observation::all(key, RoundKind::Ordinary);
+    ordinary.first()?;
     key.acts().find(|it| it.is_overwrite() && it.may_have_happened() && !it.is_ok())?;
     let local = Observation::all(key, RoundKind::Local);
     let copies = local.last().map_or(&[][..], |it| &it.copies.held);
@@ -35,7 +37,7 @@ pub(crate) fn decide_superseded<'h>(key: &Key<'h>) -> Option<(Decision<'h>, Opti
         excuses.observe(&earlier.copies.held, earlier.round);
     }
     let mut latest = None;
-    let decision = Decision::of(Observation::all(key, RoundKind::Ordinary), |observation| {
+    let decision = Decision::of(ordinary, |observation| {
         let Observation { round, copies: reads } = observation;
         excuses.observe(&reads.held, round);
         let stuck =

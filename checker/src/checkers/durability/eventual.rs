@@ -7,10 +7,10 @@
 //!
 //! Source: Maelstrom's `pn-counter` and `g-set`. Difference: there final reads need not agree.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hashbrown::HashSet;
 
 use crate::AnomalyKind;
-use crate::algorithms::durability::{Act, Key, Role};
+use crate::algorithms::durability::{Act, Key, Origins, Role};
 use crate::checkers::objects::{Decided, Report, counter};
 use crate::finding::{Checker, Finding};
 use crate::gaps::reason::Reason;
@@ -93,19 +93,18 @@ fn check_key(report: &mut Report<'_>, key: &Key<'_>, has_counters: bool) -> Deci
 
 /// Checks the reads of a set in order of completion.
 fn check_set(report: &mut Report<'_>, key: &Key<'_>) -> Decided {
-    let mut first_adds = BTreeMap::new();
-    // The first operation to complete that acknowledged or showed each element.
-    let mut known = BTreeMap::new();
-    for add in key.acts().filter(|act| act.role == Role::Add && act.may_have_happened()) {
-        first_adds.entry(add.entry.argument).or_insert(add.entry.invoked);
-    }
+    let origins = Origins::of(key);
+    let first_adds: Vec<u32> = origins.first_writers().map(|add| add.entry.invoked).collect();
+    // For each element, by its index, the first operation to complete that acknowledged or showed it.
+    let mut known = vec![None; first_adds.len()];
     let mut acts: Vec<_> =
         key.acts().filter(|act| act.is_ok() && act.role != Role::ReplicaRead).collect();
     acts.sort_by_key(|act| act.entry.completed);
     let mut decided = Ok(());
     for act in acts {
         if act.role == Role::Add {
-            known.entry(act.entry.argument).or_insert(act.entry);
+            let number = origins.number(act.entry.argument).expect("every add has a number");
+            known[number].get_or_insert((act.entry.argument, act.entry));
             continue;
         }
         let Some(elements) = act.members() else {
@@ -114,17 +113,21 @@ fn check_set(report: &mut Report<'_>, key: &Key<'_>) -> Decided {
                     .because("a read returned neither a number nor a set"));
             continue;
         };
-        if act.is_final() {
+        let is_final = act.is_final();
+        if is_final {
             known_elements_are_read(report, &known, &act);
         }
         for &element in elements {
-            if first_adds.get(&element).is_none_or(|line| *line > act.entry.completed) {
+            let number = origins.number(element).filter(|it| first_adds[*it] < act.entry.completed);
+            let Some(number) = number else {
                 let phantom = act.value(element);
                 report.add(AnomalyKind::ReadOfValueNeverWritten, [act.entry], |[read]| {
                     format!("Then {read} returned {phantom}. However no operation can have added it by then")
                 });
-            } else if !act.is_final() {
-                known.entry(element).or_insert(act.entry);
+                continue;
+            };
+            if !is_final {
+                known[number].get_or_insert((element, act.entry));
             }
         }
     }
@@ -133,14 +136,13 @@ fn check_set(report: &mut Report<'_>, key: &Key<'_>) -> Decided {
 
 fn known_elements_are_read(
     report: &mut Report<'_>,
-    known: &BTreeMap<Datum, &Entry>,
+    known: &[Option<(Datum, &Entry)>],
     read: &Act<'_>,
 ) {
-    let elements: BTreeSet<_> = read.shown().iter().collect();
-    let mut due = known.iter().filter(|(_, proof)| proof.precedes(read.entry));
-    let Some((element, proof)) = due.find(|(element, _)| !elements.contains(element)) else {
-        return;
-    };
+    let elements: HashSet<_> = read.shown().iter().collect();
+    let due = known.iter().flatten().filter(|(_, proof)| proof.precedes(read.entry));
+    let missing = due.filter(|(element, _)| !elements.contains(element));
+    let Some((element, proof)) = missing.min_by_key(|(element, _)| element) else { return };
     let element = read.value(*element);
     report.add(AnomalyKind::LostElement, [proof, read.entry], |[proof, read]| {
         format!(

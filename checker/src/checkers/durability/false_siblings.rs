@@ -12,10 +12,13 @@
 //! `v`, there are two cases: the read by the writer of `u` showed `v`, and this rule finds it
 //! there; or it showed that `v` was gone, and `v` is a resurrection here.
 //!
+//! Reads that are close in time show mostly the same values. So 64 of them are checked together,
+//! and what a writer had read is looked at once for all of them.
+//!
 //! Source: Preguiça et al., "Dotted Version Vectors", 2012, §3 (false concurrency); Riak's name for
 //! it (sibling explosion).
 
-use hashbrown::HashSet;
+use hashbrown::HashMap;
 
 use crate::AnomalyKind;
 use crate::algorithms::durability::{Act, Copies, Key, Origins, Usage};
@@ -88,39 +91,54 @@ fn judge(key: &Key<'_>, sum: &mut Sum) -> KeyResult {
         return KeyResult::Open(why);
     }
     let origins = Origins::of(key);
-    let sights = key.acts().filter(Act::is_sight).chain(Copies::of(key).held);
-    let mut first: Option<Pair<'_>> = None;
-    for read in sights {
-        sum.shows += 1;
-        sum.most = sum.most.max(read.shown().len());
-        let Some(pair) = replaced_beside(read, &origins) else { continue };
-        sum.broken += 1;
-        if first.is_none_or(|first| read.end() < first.read.end()) {
-            first = Some(pair);
-        }
+    let sights: Vec<Act<'_>> =
+        key.acts().filter(Act::is_sight).chain(Copies::of(key).held).collect();
+    let mut broken = Vec::new();
+    for reads in sights.chunks(u64::BITS as usize) {
+        let bits = replaced_beside(reads, &origins).iter().fold(0, |all, (bits, ..)| all | bits);
+        broken
+            .extend((0..).zip(reads).filter(|(at, _)| bits >> at & 1 == 1).map(|(_, read)| *read));
     }
-    first.map_or(KeyResult::Kept, |pair| KeyResult::Broken(vec![explain(&pair)]))
+    sum.shows += sights.len();
+    sum.most = sights.iter().map(|read| read.shown().len()).fold(sum.most, usize::max);
+    sum.broken += broken.len();
+    let Some(read) = broken.into_iter().min_by_key(Act::end) else { return KeyResult::Kept };
+    let (_, replaced, by) = replaced_beside(&[read], &origins)[0];
+    KeyResult::Broken(vec![explain(&Pair { replaced, by, read })])
 }
 
-/// Returns the first value in `read` that is shown beside one whose writer had read it.
-fn replaced_beside<'h>(read: Act<'h>, origins: &Origins<'_, 'h>) -> Option<Pair<'h>> {
-    let shown = read.shown();
-    if shown.len() < 2 {
-        return None;
+/// Returns the writes that some of up to 64 `reads` show beside one whose writer had read them: a
+/// bit for each such read, the replaced write, and the replacing one. Leaves out pairs that add no
+/// read.
+fn replaced_beside<'h>(
+    reads: &[Act<'h>],
+    origins: &Origins<'_, 'h>,
+) -> Vec<(u64, Act<'h>, Act<'h>)> {
+    let mut shown = HashMap::<Datum, (u64, Act<'h>)>::new();
+    let mut values = Vec::new();
+    for (at, read) in reads.iter().enumerate().filter(|(_, read)| read.shown().len() > 1) {
+        for value in read.shown() {
+            let only_writer = origins
+                .able(*value, read.end())
+                .and_then(|able| (able.count == 1).then_some(able.last));
+            let Some(write) = only_writer else { continue };
+            let (bits, _) = shown.entry(*value).or_insert((0, write));
+            values.extend((*bits == 0).then_some(*value));
+            *bits |= 1 << at;
+        }
     }
-    let only_writer = |value: Datum| {
-        let able = origins.able(value, read.end())?;
-        (able.count == 1).then_some(able.last)
-    };
-    let together: HashSet<Datum> = shown.iter().copied().collect();
-    let writers = shown.iter().filter_map(|value| only_writer(*value));
-    writers.into_iter().find_map(|by| {
+    let (mut pairs, mut known) = (Vec::new(), 0);
+    for (by_bits, by) in values.iter().map(|value| shown[value]) {
         let had_read = by.replaced().unwrap_or_default().iter();
-        let beside = had_read.filter(|value| together.contains(*value));
-        let mut replaced = beside.filter_map(|value| only_writer(*value));
-        let replaced = replaced.find(|replaced| replaced.number != by.number)?;
-        Some(Pair { replaced, by, read })
-    })
+        for (bits, replaced) in had_read.filter_map(|value| shown.get(value)) {
+            let together = bits & by_bits;
+            if together & !known != 0 && replaced.number != by.number {
+                known |= together;
+                pairs.push((together, *replaced, by));
+            }
+        }
+    }
+    pairs
 }
 
 fn explain(pair: &Pair<'_>) -> Anomaly {
