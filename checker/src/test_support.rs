@@ -3,8 +3,7 @@
 //! Tests inside the library would compile it a second time.
 
 pub use crate::algorithms::orders::graph::Graph;
-pub use crate::algorithms::orders::stretches::Stretches;
-pub use crate::algorithms::orders::writers::last_until;
+pub use crate::algorithms::orders::interleaving::writers::last_until;
 pub use crate::format::test_support::*;
 pub use crate::histories::numbering::Numbering;
 pub use crate::zones::numbering::{Numbering as ZoneNumbering, Span};

@@ -22,23 +22,26 @@
 
 use std::collections::BTreeSet;
 
+use hashbrown::HashSet;
+
 use super::exhaust::{FEW_MOST, Time, no_order};
-use super::object::{Duty, Kind, members, pair, was_declined};
+use super::object::{Duty, Item, Kind, members, pair, was_declined};
 use super::pieces;
 use crate::event::{Function, Value};
 use crate::operation::{Operation, Outcome};
 
-/// Returns `few` in a form that can be checked alone, or the first operation of `all` that they
-/// must not leave out.
+/// Returns `few` in a form that can be checked alone, or operations of `all` that they must not
+/// leave out, in order.
 pub(super) fn alone<'h>(
     kind: Kind,
     time: Time,
     all: &[&'h Operation],
     few: &[&Operation],
-) -> Result<Vec<Operation>, &'h Operation> {
+) -> Result<Vec<Operation>, Vec<&'h Operation>> {
     let must = few.iter().filter(|operation| kind.duty(operation) == Duty::Must);
     let last = must.filter_map(|operation| operation.completed).max().unwrap_or(0);
-    let is_kept = |operation: &Operation| few.iter().any(|one| one.invoked == operation.invoked);
+    let lines: HashSet<usize> = few.iter().map(|one| one.invoked).collect();
+    let is_kept = |operation: &Operation| lines.contains(&operation.invoked);
     let is_struck = |operation: &&&Operation| {
         let in_time = (operation.invoked < last || time == Time::Session)
             && kind.duty(operation) != Duty::None;
@@ -47,18 +50,21 @@ pub(super) fn alone<'h>(
     let struck = || all.iter().filter(is_struck).copied();
     let whole = || few.iter().map(|operation| (*operation).clone()).collect();
     if kind == Kind::Set {
-        let is_halved = |update: &&Operation| few.iter().any(|one| one.argument == update.argument);
-        let gone: Vec<Value> = struck().map(|operation| operation.argument.clone()).collect();
-        return struck().find(is_halved).map_or_else(|| Ok(overlook(&gone, whole())), Err);
+        let arguments: HashSet<_> = few.iter().map(|one| Item::of(&one.argument)).collect();
+        let halves: Vec<_> =
+            struck().filter(|it| arguments.contains(&Item::of(&it.argument))).collect();
+        let gone = struck().map(|operation| Item::of(&operation.argument)).collect();
+        return if halves.is_empty() { Ok(overlook(&gone, whole())) } else { Err(halves) };
     }
     if kind == Kind::Kv {
         let updates = all.iter().filter(|one| one.f != Function::Read && one.may_have_happened());
         let (updates, struck) =
             (updates.copied().collect::<Vec<_>>(), struck().collect::<Vec<_>>());
-        return pieces::without(&updates, &struck, whole());
+        return pieces::without(&updates, &struck, whole()).map_err(|missing| vec![missing]);
     }
     let seen = Seen::by(kind, time, few);
-    struck().find(|operation| seen.depends_on(operation)).map_or_else(|| Ok(whole()), Err)
+    let missing: Vec<_> = struck().filter(|operation| seen.depends_on(operation)).collect();
+    if missing.is_empty() { Ok(whole()) } else { Err(missing) }
 }
 
 /// Limit on the pairs of operations compared to complete a witness: about one second.
@@ -89,20 +95,28 @@ pub(crate) fn closed(
                 lines.extend(all.iter().map(|one| one.invoked));
             }
             Ok(_) => break,
-            Err(missing) => drop(lines.insert(missing.invoked)),
+            Err(missing) => {
+                // The latest acknowledged write of a register may have replaced the earlier ones.
+                let replaces =
+                    time == Time::Real && matches!(kind, Kind::Register | Kind::RegisterObserved);
+                match missing.iter().rfind(|it| replaces && it.is_ok()) {
+                    Some(latest) => drop(lines.insert(latest.invoked)),
+                    None => lines.extend(missing.iter().take(FEW_MOST).map(|it| it.invoked)),
+                }
+            }
         }
     }
     lines.into_iter().map(|line| line + 1).collect()
 }
 
 /// Returns `few` operations of a set with the elements in `gone` removed from all replies.
-fn overlook(gone: &[Value], mut few: Vec<Operation>) -> Vec<Operation> {
+fn overlook(gone: &HashSet<Item<'_>>, mut few: Vec<Operation>) -> Vec<Operation> {
     for operation in &mut few {
         if let Outcome::Ok(reply) = &mut operation.outcome
             && let Some(mut elements) = members(reply)
             && operation.f == Function::Read
         {
-            elements.retain(|element| !gone.contains(element));
+            elements.retain(|element| !gone.contains(&Item::of(element)));
             *reply = Value::List(elements);
         }
     }

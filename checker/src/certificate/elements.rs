@@ -7,16 +7,17 @@
 //!
 //! Source: Jepsen's `set-full` checker.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::object::members;
-use crate::event::{Function, Value};
-use crate::operation::Operation;
+use hashbrown::{HashMap, HashSet};
+
+use crate::event::Function;
+use crate::ledger::{Datum, Entry, Ledger, Text};
 
 /// Returns `Ok` if no set has an element that is lost, made up or listed twice, and if each set has
 /// an element that was read and stayed.
-pub(super) fn keep(all: &[Operation]) -> Result<(), String> {
-    let sets = sets(all);
+pub(super) fn keep(ledger: &Ledger) -> Result<(), String> {
+    let sets = sets(ledger);
     if sets.is_empty() {
         return Err("the history has no set operations".to_owned());
     }
@@ -31,10 +32,9 @@ pub(super) fn keep(all: &[Operation]) -> Result<(), String> {
 }
 
 /// Returns `Ok` if `few` show an element that is lost, made up or listed twice.
-pub(super) fn are_broken(all: &[Operation], few: &[&Operation]) -> Result<(), String> {
-    for set in sets(all) {
-        let own: Vec<&Operation> =
-            few.iter().copied().filter(|operation| operation.key == set.all[0].key).collect();
+pub(super) fn are_broken(ledger: &Ledger, few: &[&Entry]) -> Result<(), String> {
+    for set in sets(ledger) {
+        let own: Vec<&Entry> = few.iter().copied().filter(|it| it.key == set.all[0].key).collect();
         if set.judge(&own).is_err() {
             return set.is_known();
         }
@@ -44,45 +44,48 @@ pub(super) fn are_broken(all: &[Operation], few: &[&Operation]) -> Result<(), St
 
 /// A set, with the operations on it that went through a coordinator.
 struct Set<'h> {
-    all: Vec<&'h Operation>,
+    ledger: &'h Ledger,
+    all: Vec<&'h Entry>,
     /// For each element, the line on which its first add was invoked.
-    adds: BTreeMap<String, usize>,
+    adds: HashMap<Datum, u32>,
     /// The line on which the last read was invoked, and the elements it returned.
-    last_begin: usize,
-    last: BTreeSet<String>,
+    last_begin: u32,
+    last: HashSet<Datum>,
 }
 
 /// Groups the operations by key and returns the keys that were used as sets.
-fn sets(all: &[Operation]) -> Vec<Set<'_>> {
-    let mut keys = BTreeMap::<Option<&str>, Vec<&Operation>>::new();
-    for operation in all.iter().filter(|operation| operation.is_coordinated()) {
-        keys.entry(operation.key.as_deref()).or_default().push(operation);
+fn sets(ledger: &Ledger) -> Vec<Set<'_>> {
+    let mut keys = BTreeMap::<Option<Text>, Vec<&Entry>>::new();
+    for entry in ledger.entries().iter().filter(|it| *ledger.function(it) != Function::ReadReplica)
+    {
+        keys.entry(entry.key).or_default().push(entry);
     }
-    let sets = keys.into_values().map(Set::of);
-    sets.filter(|set| set.all.iter().any(|one| !elements(one).is_empty())).collect()
+    let is_set = |all: &Vec<&Entry>| all.iter().any(|one| !elements(ledger, one).is_empty());
+    keys.into_values().filter(is_set).map(|all| Set::of(ledger, all)).collect()
 }
 
 impl<'h> Set<'h> {
-    fn of(all: Vec<&'h Operation>) -> Set<'h> {
-        let mut adds = BTreeMap::new();
-        for add in all.iter().filter(|one| one.f == Function::Add && one.may_have_happened()) {
-            adds.entry(add.argument.to_string()).or_insert(add.invoked);
+    fn of(ledger: &'h Ledger, all: Vec<&'h Entry>) -> Set<'h> {
+        let calls = |f: Function| all.iter().filter(move |one| *ledger.function(one) == f);
+        let mut adds = HashMap::new();
+        for add in calls(Function::Add).filter(|add| add.may_have_happened()) {
+            adds.entry(add.argument).or_insert(add.invoked);
         }
-        let last = all.iter().rfind(|one| one.f == Function::Read && one.is_ok());
-        let (last_begin, last) =
-            last.map_or((0, Vec::new()), |read| (read.invoked, elements(read)));
-        Set { all, adds, last_begin, last: last.into_iter().collect() }
+        let last = calls(Function::Read).rfind(|read| read.is_ok());
+        let (last_begin, last) = last.map_or_default(|read| (read.invoked, elements(ledger, read)));
+        Set { ledger, all, adds, last_begin, last: last.iter().copied().collect() }
     }
 
     fn is_known(&self) -> Result<(), String> {
-        let is_strange = |one: &&&Operation| {
-            let is_read =
-                one.f == Function::Read && one.reply().is_none_or(|it| members(it).is_some());
-            one.may_have_happened() && !is_read && (one.f != Function::Add || one.argument.is_nil())
+        let is_known = |one: &Entry| match self.ledger.function(one) {
+            Function::Read => {
+                one.replied().is_none_or(|it| self.ledger.words().members(it).is_some())
+            }
+            f => *f == Function::Add && !one.argument.is_nil(),
         };
-        match self.all.iter().find(is_strange) {
+        match self.all.iter().find(|one| one.may_have_happened() && !is_known(one)) {
             Some(strange) => {
-                Err(format!("line {} is not an operation of a grow-only set", strange.line()))
+                Err(format!("line {} is not an operation of a grow-only set", strange.invoked + 1))
             }
             None => Ok(()),
         }
@@ -90,23 +93,26 @@ impl<'h> Set<'h> {
 
     /// Returns `Ok` if none of `operations` knew of an element that is lost, or shows one that is
     /// impossible.
-    fn judge(&self, operations: &[&Operation]) -> Result<(), String> {
+    fn judge(&self, operations: &[&Entry]) -> Result<(), String> {
+        let (mut listed, text) = (HashSet::new(), |element: &Datum| self.ledger.value(*element));
         for operation in operations {
-            let (Some(end), line) = (operation.acknowledged(), operation.line()) else { continue };
-            let mut before = None;
-            for element in elements(operation) {
-                if operation.f == Function::Read {
-                    if self.adds.get(&element).is_none_or(|begin| end < *begin) {
-                        return Err(format!(
-                            "line {line} shows {element}, which no add can explain"
-                        ));
-                    }
-                    if before.replace(element.clone()).as_ref() == Some(&element) {
-                        return Err(format!("line {line} lists {element} twice"));
-                    }
+            let (Some(end), line) = (operation.returned(), operation.invoked + 1) else { continue };
+            let is_read = *self.ledger.function(operation) == Function::Read;
+            if is_read {
+                listed.clear();
+            }
+            for element in elements(self.ledger, operation) {
+                if is_read && self.adds.get(element).is_none_or(|begin| end < *begin) {
+                    return Err(format!(
+                        "line {line} shows {}, which no add can explain",
+                        text(element)
+                    ));
                 }
-                if end < self.last_begin && !self.last.contains(&element) {
-                    return Err(format!("{element}, which line {line} observed, is lost"));
+                if is_read && !listed.insert(*element) {
+                    return Err(format!("line {line} lists {} twice", text(element)));
+                }
+                if end < self.last_begin && !self.last.contains(element) {
+                    return Err(format!("{}, which line {line} observed, is lost", text(element)));
                 }
             }
         }
@@ -114,13 +120,13 @@ impl<'h> Set<'h> {
     }
 }
 
-/// Returns the element that `operation` added or may have added, or the sorted elements that it
-/// read.
-fn elements(operation: &Operation) -> Vec<String> {
-    let found = match operation.f {
-        Function::Add if operation.may_have_happened() => vec![operation.argument.clone()],
-        Function::Read => operation.reply().and_then(members).unwrap_or_default(),
-        _ => Vec::new(),
-    };
-    found.iter().map(Value::to_string).collect()
+/// Returns the element that `entry` added or may have added, or the elements that it read.
+fn elements<'h>(ledger: &'h Ledger, entry: &'h Entry) -> &'h [Datum] {
+    match ledger.function(entry) {
+        Function::Add if entry.may_have_happened() => std::slice::from_ref(&entry.argument),
+        Function::Read => {
+            entry.replied().and_then(|it| ledger.words().members(it)).unwrap_or_default()
+        }
+        _ => &[],
+    }
 }

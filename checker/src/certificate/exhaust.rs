@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::object::{Duty, Kind, State};
+use super::object::{Duty, Kind};
 use crate::event::Value;
 use crate::operation::Operation;
 
@@ -55,10 +55,13 @@ pub(super) fn no_order(
             }),
         };
         for at in left().filter(is_free) {
-            let Some(next) = kind.step(&state, few[at]) else { continue };
+            let mut next = state.clone();
+            if !kind.step(&mut next, few[at]) {
+                continue;
+            }
             let mut done = done.clone();
             done[at] = true;
-            if tried.insert((done.clone(), words(&next))) {
+            if tried.insert((done.clone(), next.clone())) {
                 open.push((done, next));
             }
         }
@@ -70,8 +73,4 @@ pub(super) fn no_order(
         }
     }
     Ok(())
-}
-
-fn words(state: &State) -> Vec<String> {
-    state.iter().map(Value::to_string).collect()
 }

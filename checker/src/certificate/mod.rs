@@ -35,6 +35,7 @@ mod exhaust;
 mod initial;
 mod issue;
 mod object;
+mod pasts;
 mod pieces;
 mod progress;
 mod store;
@@ -109,7 +110,7 @@ impl Certificate {
             }
             _ => Claim::Unknown { why },
         };
-        let operations = history.operations().len();
+        let operations = history.ledger().entries().len();
         let initial = history.ledger().value(history.ledger().initial(None));
         let keys = vec![OfKey { key: None, model: None, initial, claim }];
         Certificate { property, operations, keys, ..Certificate::default() }

@@ -5,9 +5,10 @@
 //! must not rely on them, so this module is independent and works on values as the history has
 //! them. The tests of certificates check that both agree.
 
+use std::collections::{BTreeMap, VecDeque};
+
 use serde::{Deserialize, Serialize};
 
-use super::pieces::listed;
 use crate::event::{Function, Value};
 use crate::operation::{Operation, Outcome};
 
@@ -40,10 +41,87 @@ pub enum Kind {
     Mutex,
 }
 
-/// The content of an object: a register has one value or none, a set its sorted elements, a queue
-/// its values by age, a counter its sum, a lock its holder while it is held, a key the pieces of
-/// its text or list.
-pub(super) type State = Vec<Value>;
+/// The content of an object.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct State<'h> {
+    /// A register's value unless it is nil, a counter's sum, a lock's holder while it is held, the
+    /// values of a queue by age, or the pieces of a text or list.
+    sequence: VecDeque<Item<'h>>,
+    /// The elements of a set or of an unordered queue, or the ids so far, each with its count.
+    counts: BTreeMap<Item<'h>, usize>,
+}
+
+/// A value in a form that can be sorted and hashed.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Item<'h> {
+    Nil,
+    Int(i64),
+    Text(&'h str),
+    Literal(&'h str),
+    Other(String),
+}
+
+impl<'h> Item<'h> {
+    pub(super) fn of(value: &'h Value) -> Item<'h> {
+        match value {
+            Value::Nil => Item::Nil,
+            Value::Int(number) => Item::Int(*number),
+            Value::Text(text) => Item::Text(text),
+            Value::Literal(text) => Item::Literal(text),
+            other => Item::Other(format!("{other:?}")),
+        }
+    }
+
+    /// Returns the members of a list in order. `None` if `value` is neither a list nor nil.
+    fn all(value: &'h Value) -> Option<Vec<Item<'h>>> {
+        match value {
+            Value::Nil => Some(Vec::new()),
+            Value::Set(numbers) => Some(numbers.iter().copied().map(Item::Int).collect()),
+            Value::List(values) => Some(values.iter().map(Item::of).collect()),
+            _ => None,
+        }
+    }
+}
+
+impl<'h> State<'h> {
+    /// Replaces the content by `item`.
+    fn set(&mut self, item: Item<'h>) {
+        self.sequence.clear();
+        self.sequence.extend((item != Item::Nil).then_some(item));
+    }
+
+    /// Removes `item` once. Returns whether it was there.
+    fn take(&mut self, item: &Item<'h>) -> bool {
+        match self.counts.get_mut(item) {
+            Some(count @ 2..) => {
+                *count -= 1;
+                true
+            }
+            _ => self.counts.remove(item).is_some(),
+        }
+    }
+
+    /// Whether `reply` lists each element once.
+    fn has_elements(&self, reply: &Value) -> bool {
+        Item::all(reply).is_some_and(|mut listed| {
+            listed.sort_unstable();
+            listed.iter().eq(self.counts.keys())
+        })
+    }
+
+    /// Whether `reply` is the concatenation of the pieces; of no pieces it is empty.
+    fn has_pieces(&self, reply: &Value) -> bool {
+        let mut pieces = self.sequence.iter();
+        let Value::Text(text) = reply else {
+            return pieces.eq(&Item::all(reply).unwrap_or_else(|| vec![Item::of(reply)]));
+        };
+        let rest = pieces.try_fold(text.as_str(), |rest, piece| match piece {
+            Item::Text(piece) => rest.strip_prefix(piece),
+            _ => None,
+        });
+        rest == Some("")
+    }
+}
 
 impl Kind {
     /// Whether `operation` must be in an order of the operations, may be in it, or has no place
@@ -109,81 +187,79 @@ impl Kind {
     }
 
     /// Returns the content before any operation; registers and counters start with `initial`.
-    pub(super) fn start(self, initial: &Value) -> State {
+    pub(super) fn start(self, initial: &Value) -> State<'_> {
+        let mut state = State::default();
         match self {
-            Kind::Register | Kind::RegisterObserved => one(initial),
-            Kind::Counter => vec![Value::Int(initial.number().unwrap_or(0))],
-            _ => Vec::new(),
+            Kind::Register | Kind::RegisterObserved => state.set(Item::of(initial)),
+            Kind::Counter => state.set(Item::Int(initial.number().unwrap_or(0))),
+            _ => {}
         }
+        state
     }
 
-    /// Returns the content after `operation`, or `None` if the object could not have replied so.
-    pub(super) fn step(self, state: &State, operation: &Operation) -> Option<State> {
-        let (argument, reply) = (&operation.argument, operation.reply());
-        let held = state.first().unwrap_or(&Value::Nil);
-        let shows = |value: &Value| reply.is_none_or(|reply| reply == value);
-        let when = |holds: bool, next: State| holds.then_some(next);
+    /// Applies `operation` to `state`. Returns false, and leaves any state, if the object could not
+    /// have replied so.
+    pub(super) fn step<'h>(self, state: &mut State<'h>, operation: &'h Operation) -> bool {
+        let (argument, reply) = (Item::of(&operation.argument), operation.reply());
+        let held = state.sequence.front().cloned().unwrap_or(Item::Nil);
+        let shows_held = || reply.is_none_or(|reply| Item::of(reply) == held);
+        let is_register = matches!(self, Kind::Register | Kind::RegisterObserved);
+        let process = Item::Int(operation.process.into());
         match (self, &operation.f) {
-            (Kind::Register | Kind::RegisterObserved, f) => match f {
-                Function::Read => when(shows(held), state.clone()),
-                Function::Write => Some(one(argument)),
-                Function::Delete => Some(Vec::new()),
-                Function::Cas => {
-                    let (from, to) = pair(argument)?;
-                    let failed = was_declined(operation);
-                    when((*held == from) != failed, if failed { state.clone() } else { one(&to) })
+            (_, Function::Read) if is_register => return shows_held(),
+            (_, Function::Write) if is_register || self == Kind::Kv => state.set(argument),
+            (_, Function::Delete) if is_register || self == Kind::Kv => state.sequence.clear(),
+            (_, Function::Cas) if is_register => {
+                let pair = Item::all(&operation.argument).map(<[Item<'_>; 2]>::try_from);
+                let Some(Ok([from, to])) = pair else { return false };
+                if !was_declined(operation) {
+                    state.set(to);
                 }
-                _ => None,
-            },
-            (Kind::Kv, Function::Read) => {
-                when(reply.is_none_or(|reply| is_put_together(reply, state)), state.clone())
+                return (held == from) != was_declined(operation);
             }
-            (Kind::Kv, Function::Write) => Some(one(argument)),
-            (Kind::Kv, Function::Delete) => Some(Vec::new()),
-            (Kind::Set, Function::Add) => Some(with(state, argument)),
-            (Kind::Set, Function::Remove) => Some(without(state, argument)),
-            (Kind::Set, Function::Read) if !argument.is_nil() => {
-                when(shows(&Value::Bool(state.contains(argument))), state.clone())
+            (Kind::Kv, Function::Read) => return reply.is_none_or(|it| state.has_pieces(it)),
+            (Kind::Set, Function::Add) => drop(state.counts.insert(argument, 1)),
+            (Kind::Set, Function::Remove) => drop(state.counts.remove(&argument)),
+            (Kind::Set, Function::Read) if argument != Item::Nil => {
+                let is_member = Value::Bool(state.counts.contains_key(&argument));
+                return reply.is_none_or(|reply| *reply == is_member);
             }
-            (Kind::Set, Function::Read) => {
-                when(reply.is_none_or(|reply| members(reply) == Some(state.clone())), state.clone())
-            }
+            (Kind::Set, Function::Read) => return reply.is_none_or(|it| state.has_elements(it)),
             (Kind::Counter, Function::Add) => {
-                Some(vec![Value::Int(held.number()?.checked_add(argument.number()?)?)])
+                let (Item::Int(sum), Item::Int(amount)) = (&held, argument) else { return false };
+                let Some(sum) = sum.checked_add(amount) else { return false };
+                state.set(Item::Int(sum));
             }
             (Kind::Counter, Function::Read) => {
-                when(reply.is_none_or(|reply| sum(reply) == held.number()), state.clone())
+                return shows_held() || held == Item::Int(0) && reply.is_some_and(Value::is_nil);
             }
-            (Kind::Kv, Function::Append)
-            | (Kind::Queue | Kind::UnorderedQueue, Function::Enqueue) => {
-                Some([state.as_slice(), std::slice::from_ref(argument)].concat())
+            (Kind::Kv, Function::Append) | (Kind::Queue, Function::Enqueue) => {
+                state.sequence.push_back(argument);
             }
             (Kind::Queue, Function::Dequeue) => {
-                when(shows(held), state.get(1..).unwrap_or_default().to_vec())
+                state.sequence.pop_front();
+                return shows_held();
             }
-            (Kind::UnorderedQueue, Function::Dequeue) if reply.is_some_and(Value::is_nil) => {
-                when(state.is_empty(), Vec::new())
+            (Kind::UnorderedQueue, Function::Enqueue) => {
+                *state.counts.entry(argument).or_default() += 1
             }
             (Kind::UnorderedQueue, Function::Dequeue) => {
-                let at = state.iter().position(|value| Some(value) == reply)?;
-                Some([&state[..at], &state[at + 1..]].concat())
+                return match reply.map(Item::of) {
+                    Some(Item::Nil) => state.counts.is_empty(),
+                    taken => taken.is_some_and(|taken| state.take(&taken)),
+                };
             }
             (Kind::UniqueIds, Function::Generate) => {
-                let id = reply.cloned().into_iter();
-                when(
-                    !id.clone().any(|id| state.contains(&id)),
-                    state.iter().cloned().chain(id).collect(),
-                )
+                return reply.is_none_or(|id| state.counts.insert(Item::of(id), 1).is_none());
             }
-            (Kind::Lock | Kind::Mutex, Function::Acquire) => {
-                when(state.is_empty(), vec![Value::Int(operation.process.into())])
+            (Kind::Lock | Kind::Mutex, Function::Acquire) if held == Item::Nil => {
+                state.set(process)
             }
-            (Kind::Lock, Function::Release) => {
-                when(*held == Value::Int(operation.process.into()), Vec::new())
-            }
-            (Kind::Mutex, Function::Release) => when(!state.is_empty(), Vec::new()),
-            _ => None,
+            (Kind::Lock, Function::Release) if held == process => state.sequence.clear(),
+            (Kind::Mutex, Function::Release) if held != Item::Nil => state.sequence.clear(),
+            _ => return false,
         }
+        true
     }
 }
 
@@ -203,10 +279,6 @@ pub(super) enum Duty {
     None,
 }
 
-fn one(value: &Value) -> State {
-    if value.is_nil() { Vec::new() } else { vec![value.clone()] }
-}
-
 /// Returns the expected and the new value of a compare-and-set.
 pub(super) fn pair(argument: &Value) -> Option<(Value, Value)> {
     match argument {
@@ -216,47 +288,12 @@ pub(super) fn pair(argument: &Value) -> Option<(Value, Value)> {
     }
 }
 
-/// Whether `reply` is the concatenation of `pieces`; of no pieces it is empty.
-fn is_put_together(reply: &Value, pieces: &[Value]) -> bool {
-    let text =
-        |piece: &Value| if let Value::Text(text) = piece { Some(text.clone()) } else { None };
+/// Returns the elements of a reply.
+pub(super) fn members(reply: &Value) -> Option<Vec<Value>> {
     match reply {
-        Value::Text(shown) => {
-            let texts: Option<String> = pieces.iter().map(text).collect();
-            texts.as_ref() == Some(shown)
-        }
-        shown => listed(shown) == pieces,
+        Value::Nil => Some(Vec::new()),
+        Value::Set(numbers) => Some(numbers.iter().copied().map(Value::Int).collect()),
+        Value::List(values) => Some(values.clone()),
+        _ => None,
     }
-}
-
-/// Returns the elements of a reply, sorted as in the state of a set.
-pub(super) fn members(reply: &Value) -> Option<State> {
-    let mut members = match reply {
-        Value::Nil => Vec::new(),
-        Value::Set(numbers) => numbers.iter().copied().map(Value::Int).collect(),
-        Value::List(values) => values.clone(),
-        _ => return None,
-    };
-    members.sort_by_key(rank);
-    Some(members)
-}
-
-fn with(state: &State, element: &Value) -> State {
-    let mut next = without(state, element);
-    next.push(element.clone());
-    next.sort_by_key(rank);
-    next
-}
-
-fn without(state: &State, element: &Value) -> State {
-    state.iter().filter(|member| *member != element).cloned().collect()
-}
-
-/// Returns a sort key. Any total order of values will do.
-fn rank(value: &Value) -> String {
-    format!("{value:?}")
-}
-
-fn sum(reply: &Value) -> Option<i64> {
-    if reply.is_nil() { Some(0) } else { reply.number() }
 }

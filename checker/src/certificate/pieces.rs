@@ -9,6 +9,11 @@
 //! This requires knowing the pieces of each text. They are known if the text can be split in
 //! exactly one way into pieces that updates wrote.
 
+use std::collections::BTreeSet;
+
+use hashbrown::HashSet;
+
+use super::object::Item;
 use crate::event::{Function, Value};
 use crate::operation::{Operation, Outcome};
 
@@ -29,9 +34,10 @@ pub(super) fn without<'h>(
     let is_shown = |update: &&&Operation| {
         leaves_a_piece(update) && replies.iter().any(|reply| is_part(&update.argument, reply))
     };
-    let gone: Vec<&Value> = struck.iter().filter(is_shown).map(|one| &one.argument).collect();
+    let gone: HashSet<_> =
+        struck.iter().filter(is_shown).map(|one| Item::of(&one.argument)).collect();
     let is_halved = |update: &&&Operation| {
-        is_shown(update) && few.iter().any(|one| one.argument == update.argument)
+        few.iter().any(|one| one.argument == update.argument) && is_shown(update)
     };
     if let Some(half) = struck.iter().find(is_halved) {
         return Err(half);
@@ -69,7 +75,7 @@ pub(super) fn without<'h>(
         if let Some(put) = struck.iter().find(puts_first) {
             return Err(put);
         }
-        pieces.retain(|piece| !gone.contains(&piece));
+        pieces.retain(|piece| !gone.contains(&Item::of(piece)));
         operation.outcome = Outcome::Ok(Value::List(pieces));
         rest.push(operation);
     }
@@ -112,21 +118,20 @@ enum Told {
 fn split_into_pieces(reply: &Value, updates: &[&Operation]) -> Told {
     let Value::Text(text) = reply else {
         let pieces = listed(reply);
-        let is_written = |piece: &Value| updates.iter().any(|one| one.argument == *piece);
+        let written: HashSet<_> = updates.iter().map(|one| Item::of(&one.argument)).collect();
+        let is_written = |piece: &Value| written.contains(&Item::of(piece));
         return if pieces.iter().all(is_written) { Told::Once(pieces) } else { Told::Never };
     };
-    let mut pieces: Vec<&str> = updates.iter().filter_map(|one| written(&one.argument)).collect();
-    pieces.sort_unstable();
-    pieces.dedup();
+    let pieces: HashSet<&str> = updates.iter().filter_map(|one| written(&one.argument)).collect();
+    let lengths: BTreeSet<usize> = pieces.iter().map(|piece| piece.len()).collect();
     // For each offset in the text: the number of ways to split the text before it, and the last
     // piece of one of them.
     let mut ways: Vec<(usize, &str)> = vec![(0, ""); text.len() + 1];
     ways[0].0 = 1;
     for place in 0..text.len() {
         let (before, _) = ways[place];
-        for piece in
-            pieces.iter().filter(|piece| text.as_bytes()[place..].starts_with(piece.as_bytes()))
-        {
+        let candidates = lengths.iter().filter_map(|length| text.get(place..place + length));
+        for piece in candidates.filter(|piece| pieces.contains(piece)) {
             let after = &mut ways[place + piece.len()];
             *after = (after.0.saturating_add(before), if before > 0 { piece } else { after.1 });
         }
@@ -154,7 +159,7 @@ fn written(value: &Value) -> Option<&str> {
 }
 
 /// Returns the members of a list in order. Any other value is one piece, and nil is none.
-pub(super) fn listed(reply: &Value) -> Vec<Value> {
+fn listed(reply: &Value) -> Vec<Value> {
     match reply {
         Value::Nil => Vec::new(),
         Value::Set(numbers) => numbers.iter().copied().map(Value::Int).collect(),

@@ -1,6 +1,8 @@
 //! Verifies a certificate against the history it is about.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+use hashbrown::HashSet;
 
 use super::closure::alone;
 use super::exhaust::{Time, no_order};
@@ -11,7 +13,7 @@ use crate::event::Function;
 use crate::finding::Verdict;
 use crate::histories::prose::of_key;
 use crate::history::History;
-use crate::ledger::Datum;
+use crate::ledger::{Datum, Entry, Ledger};
 use crate::operation::Operation;
 use crate::properties::Property;
 
@@ -29,7 +31,7 @@ pub struct Refuted {
 /// key must have a claim.
 pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, Refuted> {
     let refuted = |key: &str, why: String| Refuted { key: key.to_owned(), why };
-    if certificate.operations != history.operations().len() {
+    if certificate.operations != history.ledger().entries().len() {
         return Err(refuted("", "it was made for a different history".to_owned()));
     }
     if let Some(line) = certificate.keys.iter().find_map(|of| unordered_read(history, of)) {
@@ -54,7 +56,7 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, R
         let operations = keys.remove(&key);
         let operations =
             operations.ok_or_else(|| refuted("unknown or duplicate key".to_owned()))?;
-        let verdict = judge(time, &operations, of).map_err(refuted)?;
+        let verdict = judge(history.ledger(), time, &operations, of).map_err(refuted)?;
         // A claim about a key without any answered operation is true, but proves nothing.
         if operations.iter().any(is_answer) {
             verdicts.push(verdict);
@@ -80,8 +82,11 @@ fn unordered_read(history: &History, of: &OfKey) -> Option<usize> {
     let is_set = |step: &Datum| matches!(words.members(*step), Some([_, _, it, ..]) if words.is_unordered(*it));
     let reads_set = |reply| match of.model {
         Some(Kind::Kv) => words.is_unordered(reply),
-        _ => has_appends && words.members(reply).is_some_and(|steps| steps.iter().any(is_set)),
+        _ => words.members(reply).is_some_and(|steps| steps.iter().any(is_set)),
     };
+    if of.model != Some(Kind::Kv) && !has_appends {
+        return None;
+    }
     lines.iter().copied().find(|line| {
         let at = entries.binary_search_by_key(line, |entry| entry.invoked as usize + 1);
         at.is_ok_and(|at| reads_set(entries[at].reply))
@@ -90,8 +95,8 @@ fn unordered_read(history: &History, of: &OfKey) -> Option<usize> {
 
 /// Verifies the claim about one key, whose operations are `all`. A claim that fails becomes
 /// `Unknown` with the reason.
-pub(crate) fn checked(time: Time, all: &[Operation], mut of: OfKey) -> OfKey {
-    if let Err(why) = judge(time, &all.iter().collect::<Vec<&Operation>>(), &of) {
+pub(crate) fn checked(ledger: &Ledger, time: Time, all: &[Operation], mut of: OfKey) -> OfKey {
+    if let Err(why) = judge(ledger, time, &all.iter().collect::<Vec<&Operation>>(), &of) {
         of.claim = Claim::Unknown { why };
     }
     of
@@ -99,42 +104,43 @@ pub(crate) fn checked(time: Time, all: &[Operation], mut of: OfKey) -> OfKey {
 
 /// Verifies a claim about all keys together.
 fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, String> {
-    let (property, all) = (certificate.property, history.operations());
+    let (property, ledger) = (certificate.property, history.ledger());
     let [OfKey { key: None, initial, claim, model }] = &certificate.keys[..] else {
         return Err(format!("a certificate of {property} has one entry for all keys together"));
     };
-    let every: Vec<&Operation> = all.iter().collect();
+    let all: Vec<&Entry> = ledger.entries().iter().collect();
+    let every = || history.operations().iter().collect::<Vec<&Operation>>();
     let may_overdraw = property == Property::ConstantSum;
     let uncertified = || Err(format!("the property {property} has no certificates"));
     match claim {
         Claim::Unknown { .. } => Ok(Verdict::Unknown),
         Claim::Valid { order } => match property {
             Property::Causal | Property::Sessions => {
-                Store::of(all, initial).keeps(property, &named(&every, order)?)
+                Store::of(ledger, &all, initial).keeps(property, &named_entries(&all, order)?)
             }
             Property::Isolation(level) => transactions::keep(history, initial, level, order),
             Property::Bank | Property::ConstantSum => {
-                balances::agree(&every, &certificate.bank, may_overdraw)
+                balances::agree(&every(), &certificate.bank, may_overdraw)
             }
-            Property::Set => elements::keep(all),
+            Property::Set => elements::keep(ledger),
             Property::Liveness => progress::is_made(history),
             _ => uncertified(),
         }
         .map(|()| Verdict::Valid),
         Claim::Invalid { witness, .. } => {
-            let few = named(&every, witness)?;
+            let (entries, few) = (named_entries(&all, witness)?, || named(&every(), witness));
             match property {
                 Property::Causal | Property::Sessions => {
-                    Store::of(all, initial).breaks(property, &few)
+                    Store::of(ledger, &all, initial).breaks(property, &entries)
                 }
                 Property::Isolation(level) => {
                     transactions::are_broken(history, initial, model.is_none(), level, witness)
                 }
                 Property::Bank | Property::ConstantSum => {
-                    balances::are_broken(&every, &few, &certificate.bank, may_overdraw)
+                    balances::are_broken(&every(), &few()?, &certificate.bank, may_overdraw)
                 }
-                Property::Set => elements::are_broken(all, &few),
-                Property::Liveness => progress::is_missing(history, &few),
+                Property::Set => elements::are_broken(ledger, &entries),
+                Property::Liveness => progress::is_missing(history, &few()?),
                 _ => uncertified(),
             }
             .map(|()| Verdict::Invalid)
@@ -142,7 +148,12 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
     }
 }
 
-fn judge(time: Time, operations: &[&Operation], of: &OfKey) -> Result<Verdict, String> {
+fn judge(
+    ledger: &Ledger,
+    time: Time,
+    operations: &[&Operation],
+    of: &OfKey,
+) -> Result<Verdict, String> {
     if let Claim::Unknown { .. } = of.claim {
         return Ok(Verdict::Unknown);
     }
@@ -159,15 +170,37 @@ fn judge(time: Time, operations: &[&Operation], of: &OfKey) -> Result<Verdict, S
         Claim::Valid { order } => {
             in_order(of, model, time, operations, order).map(|()| Verdict::Valid)
         }
+        Claim::Invalid { witness, .. }
+            if time == Time::Session && breaks_sessions(ledger, operations, of, witness) =>
+        {
+            Ok(Verdict::Invalid)
+        }
         Claim::Invalid { witness, .. } => {
             let few = named(operations, witness)?;
             let few = alone(model, time, operations, &few).map_err(|missing| {
-                format!("the counterexample leaves out line {}", missing.line())
+                format!("the counterexample leaves out line {}", missing[0].line())
             })?;
             no_order(model, &of.initial, time, &few).map(|()| Verdict::Invalid)
         }
         Claim::Unknown { .. } => Ok(Verdict::Unknown),
     }
+}
+
+/// Whether `witness` breaks the session guarantees, which every sequential order has. Unlike trying
+/// every order, this is fast however many sessions take part.
+fn breaks_sessions(
+    ledger: &Ledger,
+    operations: &[&Operation],
+    of: &OfKey,
+    witness: &[usize],
+) -> bool {
+    let entries = ledger.entries();
+    let entry = |it: &&Operation| {
+        &entries[entries.partition_point(|entry| (entry.invoked as usize) < it.invoked)]
+    };
+    let all: Vec<&Entry> = operations.iter().map(entry).collect();
+    let store = Store::of(ledger, &all, &of.initial);
+    named_entries(&all, witness).and_then(|few| store.breaks(Property::Sessions, &few)).is_ok()
 }
 
 /// Steps through `order`. Every operation that happened must be in it once, and none may come
@@ -181,7 +214,7 @@ fn in_order(
     order: &[usize],
 ) -> Result<(), String> {
     let ordered = named(operations, order)?;
-    let lines: BTreeSet<usize> = order.iter().copied().collect();
+    let lines: HashSet<usize> = order.iter().copied().collect();
     let absent = |operation: &&&Operation| {
         kind.duty(operation) == Duty::Must && !lines.contains(&operation.line())
     };
@@ -206,21 +239,33 @@ fn in_order(
             ));
         }
         *latest_begin = operation.invoked.max(*latest_begin);
-        let next = kind.step(&state, operation);
-        state = next.ok_or_else(|| {
-            format!("line {line} has a result that the model forbids at its place in the order")
-        })?;
+        if !kind.step(&mut state, operation) {
+            return Err(format!(
+                "line {line} has a result that the model forbids at its place in the order"
+            ));
+        }
     }
     Ok(())
 }
 
 /// Returns the operations invoked at `lines`, each of which may occur only once.
 fn named<'h>(operations: &[&'h Operation], lines: &[usize]) -> Result<Vec<&'h Operation>, String> {
-    let mut seen = BTreeSet::new();
+    let invoked: Vec<usize> = operations.iter().map(|operation| operation.invoked).collect();
+    Ok(positions(&invoked, lines)?.into_iter().map(|at| operations[at]).collect())
+}
+
+/// Returns the entries invoked at `lines`, each of which may occur only once.
+fn named_entries<'h>(entries: &[&'h Entry], lines: &[usize]) -> Result<Vec<&'h Entry>, String> {
+    let invoked: Vec<usize> = entries.iter().map(|entry| entry.invoked as usize).collect();
+    Ok(positions(&invoked, lines)?.into_iter().map(|at| entries[at]).collect())
+}
+
+/// Returns the position of each of `lines` in `invoked`, whose lines ascend and count from zero.
+fn positions(invoked: &[usize], lines: &[usize]) -> Result<Vec<usize>, String> {
+    let mut is_seen = vec![false; invoked.len()];
     let find = |line: &usize| {
-        let at = operations.binary_search_by_key(&line.wrapping_sub(1), |o| o.invoked);
-        let fresh = seen.insert(*line);
-        at.ok().filter(|_| fresh).map(|at| operations[at]).ok_or_else(|| {
+        let at = invoked.binary_search(&line.wrapping_sub(1)).ok();
+        at.filter(|at| !std::mem::replace(&mut is_seen[*at], true)).ok_or_else(|| {
             format!("line {line} is listed twice, or is not an invocation on this key")
         })
     };

@@ -120,7 +120,7 @@ fn in_rows(mut deeds: Vec<Deed>) -> Vec<Deed> {
 fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> [usize; 3] {
     let mut orders = HashMap::new();
     let mut counts = [0; 3];
-    for seed in sample(seeds) {
+    for seed in crate::stores::seeds(seeds) {
         let operations = 1 + seed as usize % draw.operations;
         let drawn = deeds(Draw { operations, ..draw }, &mut rng(seed));
         let known = in_rows(seen(&drawn));
@@ -255,7 +255,9 @@ fn what_only_real_time_forbids_is_causal() {
 
 #[test]
 fn a_value_written_twice_leaves_the_verdict_open_but_hides_no_violation() {
-    let twice = [deed(0, 0, Write(1)), deed(1, 0, Write(1)), deed(2, 0, Read(1))];
+    let linearizable = [deed(0, 0, Write(1)), deed(1, 0, Write(1)), deed(2, 0, Read(1))];
+    assert_eq!(judged(&linearizable).0.verdict(), Verdict::Valid);
+    let twice = [&linearizable[..], &[deed(4, 0, Read(0))]].concat();
     let (finding, _) = judged(&twice);
     assert_eq!(finding.verdict(), Verdict::Unknown, "{}", finding.summary);
     assert!(finding.summary.contains("several possible writers"), "{}", finding.summary);

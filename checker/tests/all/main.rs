@@ -33,6 +33,8 @@ mod objects;
 #[cfg(test)]
 mod oracle;
 #[cfg(test)]
+mod orders;
+#[cfg(test)]
 mod predicates;
 #[cfg(test)]
 mod reading;

@@ -3,10 +3,10 @@
 use crate::stores::{Act, Deed, Draw, deed, deeds, history_of, seen};
 use crate::support::rng;
 use checker::{Budget, Checker, Finding, Sequential, Verdict, canonical};
-use test_size::{sample, scaled};
+use test_size::scaled;
 
 /// Whether the operations that are not in `done` can be interleaved from `state` on.
-fn has_order(deeds: &[Deed], done: u32, state: [i64; 2]) -> bool {
+pub(crate) fn has_order(deeds: &[Deed], done: u32, state: [i64; 2]) -> bool {
     if done.count_ones() as usize == deeds.len() {
         return true;
     }
@@ -35,7 +35,7 @@ fn word(good: bool) -> Verdict {
 
 fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> (usize, usize, usize) {
     let (mut good, mut bad, mut unnamed) = (0, 0, 0);
-    for seed in sample(seeds) {
+    for seed in crate::stores::seeds(seeds) {
         let drawn = deeds(draw, &mut rng(seed));
         let known = seen(&drawn);
         if known.is_empty() {
@@ -118,12 +118,14 @@ fn what_only_real_time_forbids_is_sequential() {
 
 #[test]
 fn out_of_budget_the_summary_says_what_is_known_of_each_key() {
-    let deeds: Vec<Deed> = (0..40)
+    let mut deeds: Vec<Deed> = (0..40)
         .map(|at| match at % 4 {
             0 | 1 => deed(at % 2, at % 2, Write(i64::from(at) + 1)),
             _ => deed(at % 2, at % 2, Read(i64::from(at) - 1)),
         })
         .collect();
+    // A linearizable history would need no search.
+    deeds.push(deed(2, 0, Read(1)));
     let budget = Budget { configurations: 3, ..Budget::default() };
     let finding = Sequential::new("k").within(budget).check(&history_of(&deeds));
     assert_eq!(finding.verdict(), Verdict::Unknown, "{}", finding.summary);

@@ -128,7 +128,7 @@ fn some_order(order: &mut Vec<Deed>, rest: &[Deed], ask: &dyn Fn(&[Deed]) -> boo
 }
 
 /// Whether `promises` hold for some order of versions. `deeds` are sorted by real time.
-fn oracle(deeds: &[Deed], promises: &[SessionGuarantee], is_real_time: bool) -> bool {
+pub(crate) fn oracle(deeds: &[Deed], promises: &[SessionGuarantee], is_real_time: bool) -> bool {
     let line = |deed: &Deed| deeds.iter().position(|other| other == deed);
     let is_written = |read: &Deed| {
         let writes = |other: &Deed| other.key == read.key && other.written() == read.read();
@@ -171,7 +171,7 @@ fn judge(deeds: &[Deed], promises: &[SessionGuarantee], is_real_time: bool) -> F
 
 fn agree(draw: Draw, seeds: std::ops::Range<u64>) -> (usize, usize) {
     let (mut good, mut bad) = (0, 0);
-    for seed in sample(seeds) {
+    for seed in crate::stores::seeds(seeds) {
         let drawn = deeds(draw, &mut rng(seed));
         let (promises, is_real_time) = (subset(seed % 16), seed / 16 % 3 == 0);
         let known = seen(&drawn);

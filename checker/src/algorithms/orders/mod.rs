@@ -18,37 +18,26 @@
 //! ```
 //!
 //! `registers` builds the graph of operations, sessions and sources. `sorting` sorts it with causes
-//! before effects. `clocks` walks over that order once with vector clocks, and `causality` derives
-//! from each read the order of the writes in its past. `patterns` finds violations in the result,
-//! and `telling` explains them. To save time, graphs are built only for `stretches` of the order
-//! that can contain a cycle. `interleaving` searches for one order of all operations.
+//! before effects, by the `moments` at which operations seem to have taken effect. If the history
+//! is linearizable, that order is sequential, which settles every model. Otherwise `causality`
+//! finds out what is in the past of the stale reads, at a cost that does not depend on the number
+//! of sessions. `patterns` names the violations, and `telling` explains them.
 //!
-//! `sessions` checks the session guarantees.
+//! `sessions` checks the session guarantees. `sequence` checks sequential consistency: of one key
+//! by `coherence`, and of several by the search in `interleaving`.
 //!
 //! Source: Bouajjani, Enea, Guerraoui and Hamza, "On Verifying Causal Consistency", POPL 2017.
 
 mod causality;
-mod clocks;
+mod coherence;
 pub(crate) mod graph;
-mod interleaving;
+pub(crate) mod interleaving;
+mod moments;
 mod past;
 pub(crate) mod patterns;
 pub(crate) mod registers;
 pub(crate) mod ruling;
 pub(crate) mod sequence;
 pub(crate) mod sessions;
-mod sorting;
-pub(crate) mod stretches;
+pub(crate) mod sorting;
 mod telling;
-pub(crate) mod writers;
-
-use crate::keyspace::Keyspace;
-use crate::ledger::Ledger;
-
-/// Returns the steps of all registers, as lines of their invocations from one, with causes before
-/// effects. Empty if the causes form a cycle.
-pub(crate) fn causes_first(ledger: &Ledger) -> Vec<usize> {
-    let registers = registers::Registers::of(ledger, &Keyspace::all());
-    let order = sorting::causal_order(&registers).unwrap_or_default();
-    order.into_iter().map(|step| registers.entry(step).invoked as usize + 1).collect()
-}

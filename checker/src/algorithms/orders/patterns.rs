@@ -13,30 +13,31 @@
 //! CyclicCF         co with every overwrite (w2 before w1, where w2 →co r and r returned w1) is a cycle
 //! ```
 //!
-//! Every WriteCORead is also a CyclicCF, so the components of one graph find both. A second walk,
-//! over the overwrites on cycles only, distinguishes them.
+//! Every WriteCORead is also a CyclicCF, so the last pattern is sought only in a history without
+//! the others.
 //!
 //! Causal *memory* (WriteHBInitRead, CyclicHB) is not checked. Its happened-before relation is
 //! different for every operation and must be saturated to a fixed point, which takes cubic time or
-//! more. All patterns above take near-linear time.
+//! more.
 //!
 //! Source: Bouajjani, Enea, Guerraoui and Hamza, POPL 2017, Table 2 and Theorems 4 and 5.
 
 use hashbrown::{HashMap, HashSet};
 
 use crate::AnomalyKind;
-use crate::algorithms::orders::causality::{Met, Overwrite, certain, met};
-use crate::algorithms::orders::clocks::Halted;
+use crate::algorithms::orders::causality::{
+    Arbitration, EXPLAINED, Overwrite, Pasts, arbitrate, overwriting_writes, overwritten_reads,
+    uninitialized_reads,
+};
 use crate::algorithms::orders::graph::Graph;
 use crate::algorithms::orders::past::path;
 use crate::algorithms::orders::registers::{Registers, Source};
-use crate::algorithms::orders::sorting::{Cycle, causal_order};
-use crate::algorithms::orders::stretches::Stretches;
+use crate::algorithms::orders::sorting::{Cycle, causal_order, is_sequential};
 use crate::algorithms::orders::telling::{self, Telling};
 use crate::event::Function;
 use crate::finding::Anomaly;
 use crate::ledger::Entry;
-use crate::search::Budget;
+use crate::search::{Budget, Spent};
 
 /// The causal consistency model to check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,15 +48,12 @@ pub(crate) enum Causal {
     Convergence,
 }
 
-/// At most this many anomalies of each pattern are explained.
-const EXPLAINED: usize = 8;
-
-/// Returns every bad pattern in `registers`, the first for each key, or why the walk stopped early.
+/// Returns every bad pattern in `registers`, the first for each key, or why the check stopped early.
 pub(crate) fn bad_patterns(
     registers: &Registers<'_>,
     promise: Causal,
     budget: &Budget,
-) -> Result<Vec<Anomaly>, Halted> {
+) -> Result<Vec<Anomaly>, Spent> {
     let mut anomalies = thin_air_reads(registers);
     let order = match causal_order(registers) {
         Ok(order) => order,
@@ -64,48 +62,39 @@ pub(crate) fn bad_patterns(
             return Ok(anomalies);
         }
     };
-    let Met { overwrites, initial } = met(registers, &order, budget)?;
-    let reads = first_of_keys(registers, initial, |(read, _)| *read);
-    anomalies.extend(reads.iter().map(|(read, _)| write_co_init_read(registers, *read)));
-    let later = overwrites.iter().map(|overwrite| (overwrite.lost, overwrite.kept));
-    let stretches = Stretches::of(&order, later);
-    if stretches.is_empty() {
+    if is_sequential(registers, &order) {
         return Ok(anomalies);
     }
-    let conflicts = Conflicts::of(registers, overwrites, &stretches);
-    let on_cycles = conflicts.on_cycles();
-    if on_cycles.is_empty() {
-        return Ok(anomalies);
-    }
-    let wrong = certain(registers, &order, on_cycles, budget)?;
-    let named: HashSet<u32> =
-        wrong.iter().map(|overwrite| conflicts.component[overwrite.lost as usize]).collect();
-    let reads = first_of_keys(registers, wrong.clone(), |overwrite| overwrite.read);
-    anomalies.extend(reads.into_iter().map(|overwrite| {
-        let between = wrong.iter().filter(|other| other.kept == overwrite.kept);
-        let between: HashSet<u32> = between.map(|other| other.lost).collect();
-        write_co_read(registers, overwrite, &between)
-    }));
-    if promise == Causal::Convergence {
-        let cycles = conflicts.graph.cycles(|_| true).into_iter();
-        let unnamed = |cycle: &Vec<u32>| !named.contains(&conflicts.component[cycle[0] as usize]);
-        let cycles = cycles.filter(unnamed).take(EXPLAINED);
-        anomalies.extend(cycles.map(|cycle| conflicts.cyclic_cf(cycle)));
+    let pasts = Pasts::causal(registers, &order);
+    let reads = uninitialized_reads(&pasts, budget)?;
+    anomalies.extend(reads.into_iter().map(|read| write_co_init_read(registers, read)));
+    let reads = overwritten_reads(&pasts, budget)?;
+    anomalies.extend(reads.into_iter().map(|read| write_co_read(registers, &pasts, read)));
+    if promise == Causal::Convergence && anomalies.is_empty() {
+        let mut conflicts = Conflicts::within_sessions(registers);
+        if let Arbitration::Cyclic(found) = arbitrate(&pasts, &order, conflicts.edges(), budget)? {
+            conflicts.overwrites.extend(found);
+            anomalies = conflicts.cycles();
+        }
     }
     Ok(anomalies)
 }
 
-/// Keeps the first of `found` for each key, by the completion of its read.
-fn first_of_keys<T: Copy>(
+/// Returns all steps with causes before effects, and such that every read returns the last write of
+/// its past. `None` if no such order was found. *Requires* that `order` has causes before effects.
+pub(crate) fn convergent_order(
     registers: &Registers<'_>,
-    mut found: Vec<T>,
-    read: impl Fn(&T) -> u32,
-) -> Vec<T> {
-    found.sort_by_key(|found| registers.entry(read(found)).completed);
-    let mut keys = HashSet::new();
-    found.retain(|found| keys.insert(registers.step(read(found)).key));
-    found.truncate(EXPLAINED);
-    found
+    order: &[u32],
+    budget: &Budget,
+) -> Option<Vec<u32>> {
+    if is_sequential(registers, order) {
+        return Some(order.to_vec());
+    }
+    let edges = Conflicts::within_sessions(registers).edges();
+    match arbitrate(&Pasts::causal(registers, order), order, edges, budget).ok()? {
+        Arbitration::Order(order) => Some(order),
+        Arbitration::Cyclic(_) => None,
+    }
 }
 
 /// Returns the first read of each key whose value no operation can have written.
@@ -168,7 +157,7 @@ pub(crate) fn cyclic_co(registers: &Registers<'_>, Cycle(cycle): &Cycle) -> Anom
 fn write_co_init_read(registers: &Registers<'_>, read: u32) -> Anomaly {
     let key = registers.step(read).key;
     let is_goal = |step: u32| registers.step(step).key == key && registers.step(step).writes;
-    let path = path(registers, read, is_goal).expect("the walk met a write in its past");
+    let path = path(registers, read, is_goal).expect("the read has a write in its past");
     telling::anomaly(registers, AnomalyKind::WriteCOInitRead, path.iter().copied(), |telling| {
         let (write, reader) = (telling.label(path[0]), telling.label(read));
         format!(
@@ -180,16 +169,13 @@ fn write_co_init_read(registers: &Registers<'_>, read: u32) -> Anomaly {
     })
 }
 
-/// Explains a read of an overwritten value. `between` are the writes known to come after the one
-/// that was returned.
-fn write_co_read(
-    registers: &Registers<'_>,
-    Overwrite { kept, read, .. }: Overwrite,
-    between: &HashSet<u32>,
-) -> Anomaly {
+/// Explains a read of an overwritten value.
+fn write_co_read(registers: &Registers<'_>, pasts: &Pasts<'_, '_>, read: u32) -> Anomaly {
+    let kept = registers.found(read).expect("a read of an overwritten value has a source");
+    let between = overwriting_writes(pasts, kept);
     // Of the writes in between, takes one with the fewest steps to the read.
     let lost_to_read = path(registers, read, |step| between.contains(&step))
-        .expect("the walk met a write between in the past of the read");
+        .expect("a write in between is in the past of the read");
     let lost = lost_to_read[0];
     let kept_to_lost =
         path(registers, lost, |step| step == kept).expect("the lost write follows the kept one");
@@ -207,47 +193,60 @@ fn write_co_read(
     })
 }
 
-/// The causal order with every overwrite, as one graph of the stretches in which they can conflict.
+/// The causal order with the overwrites that are known.
 struct Conflicts<'r, 'l> {
     registers: &'r Registers<'l>,
     overwrites: Vec<Overwrite>,
-    graph: Graph,
-    component: Vec<u32>,
 }
 
 impl<'r, 'l> Conflicts<'r, 'l> {
-    fn of(
-        registers: &'r Registers<'l>,
-        overwrites: Vec<Overwrite>,
-        stretches: &Stretches,
-    ) -> Conflicts<'r, 'l> {
-        let mut edges = stretches.causes(registers);
-        let later = overwrites.iter().map(|overwrite| (overwrite.lost, overwrite.kept));
-        edges.extend(later.filter(|(lost, kept)| stretches.joins(*lost, *kept)));
-        let graph = Graph::of(registers.steps.len(), &edges);
-        let component = graph.components();
-        Conflicts { registers, overwrites, graph, component }
+    /// Begins with the reads that return another version than their session had last accessed. For
+    /// a single key, these imply all other overwrites.
+    fn within_sessions(registers: &'r Registers<'l>) -> Conflicts<'r, 'l> {
+        let mut overwrites = Vec::new();
+        let mut latest = vec![None; registers.keys.len()];
+        for by in registers.sessions.iter().flatten().copied() {
+            let step = registers.step(by);
+            let latest = &mut latest[step.key as usize];
+            if let (Some((session, lost)), Source::Of(kept)) = (*latest, step.reads)
+                && session == step.session
+                && lost != kept
+            {
+                overwrites.push(Overwrite { lost, kept, by });
+            }
+            if let Some(write) =
+                registers.left(by).filter(|_| step.writes || step.reads != Source::Initial)
+            {
+                *latest = Some((step.session, write));
+            }
+        }
+        Conflicts { registers, overwrites }
     }
 
-    fn is_on_cycle(&self, overwrite: &Overwrite) -> bool {
-        self.component[overwrite.lost as usize] == self.component[overwrite.kept as usize]
+    /// Returns the order of each session, every write before its readers, and the overwrites.
+    fn edges(&self) -> Vec<(u32, u32)> {
+        let sessions = self.registers.sessions.iter().flat_map(|steps| steps.windows(2));
+        let sources =
+            (0..).zip(&self.registers.steps).filter_map(|(read, step)| match step.reads {
+                Source::Of(write) => Some((write, read)),
+                _ => None,
+            });
+        let overwrites = self.overwrites.iter().map(|it| (it.lost, it.kept));
+        sessions.map(|pair| (pair[0], pair[1])).chain(sources).chain(overwrites).collect()
     }
 
-    fn on_cycles(&self) -> Vec<Overwrite> {
-        self.overwrites.iter().copied().filter(|overwrite| self.is_on_cycle(overwrite)).collect()
+    /// Explains the first cycles.
+    fn cycles(mut self) -> Vec<Anomaly> {
+        // The causal order already has what a write follows.
+        self.overwrites.retain(|it| it.by != it.kept);
+        let graph = Graph::of(self.registers.steps.len(), &self.edges());
+        let cycles = graph.cycles(|_| true, self.registers.few_of_each_key());
+        let reads = self.overwrites.iter().map(|it| ((it.lost, it.kept), it.by)).collect();
+        cycles.into_iter().take(EXPLAINED).map(|cycle| self.cyclic_cf(cycle, &reads)).collect()
     }
 
-    /// Maps the overwrites in the component of `member` to the reads that prove them.
-    fn reads_of(&self, member: u32) -> HashMap<(u32, u32), u32> {
-        let component = self.component[member as usize];
-        let own = self.overwrites.iter().filter(|overwrite| {
-            self.is_on_cycle(overwrite) && self.component[overwrite.lost as usize] == component
-        });
-        own.map(|overwrite| ((overwrite.lost, overwrite.kept), overwrite.read)).collect()
-    }
-
-    fn cyclic_cf(&self, cycle: Vec<u32>) -> Anomaly {
-        let reads = self.reads_of(cycle[0]);
+    /// Explains `cycle`. `reads` maps each overwrite to a read that proves it.
+    fn cyclic_cf(&self, cycle: Vec<u32>, reads: &HashMap<(u32, u32), u32>) -> Anomaly {
         let cycle = self.without_detours(cycle);
         let edges: Vec<(u32, u32)> =
             (0..cycle.len()).map(|at| (cycle[at], cycle[(at + 1) % cycle.len()])).collect();
@@ -282,7 +281,7 @@ impl<'r, 'l> Conflicts<'r, 'l> {
             let (middle, after) = ((at + 1) % cycle.len(), (at + 2) % cycle.len());
             if self.registers.is_session_order(cycle[at], cycle[after]) {
                 cycle.remove(middle);
-                at = 0;
+                at = at.saturating_sub(2);
             } else {
                 at += 1;
             }

@@ -6,9 +6,15 @@ use crate::finding::{Anomaly, Finding};
 use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::{count, of_key};
 use crate::keyspace::Keyspace;
+use crate::search::Spent;
 
 /// A summary gives at most this many reasons, and counts the others.
 const NAMED: usize = 3;
+
+/// Returns why the verdict is unknown after a traversal of the causal order has stopped early.
+pub(crate) fn gave_up(spent: Spent) -> Undecided {
+    spent.reason().because(format!("the graph traversal gave up {spent}"))
+}
 
 /// The results for a store so far.
 pub(crate) struct Ruling {

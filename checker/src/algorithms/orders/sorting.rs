@@ -1,14 +1,14 @@
 //! Sorts all steps with causes before effects, or finds a cycle among them.
 //!
 //! The *causal order* is the smallest order that contains the order of each session and puts every
-//! write before the reads that return it. Among the possible sorted orders, this one follows real
-//! time as far as possible: reads by the line of their completion, writes by that of their
-//! invocation. Values are then short-lived, and most overwrites that reads imply agree with the
-//! order. A step whose source has not been placed yet blocks its session. Sessions that block each
+//! write before the reads that return it. Among the possible sorted orders, this one follows the
+//! `moments` of the steps as far as possible, so that few reads are stale.
+//! A step whose source has not been placed yet blocks its session. Sessions that block each
 //! other for ever form a cycle, which means that steps cause themselves.
 //!
 //! Source: Kahn, "Topological sorting of large networks", 1962, with sessions in place of nodes.
 
+use crate::algorithms::orders::moments::by_moment;
 use crate::algorithms::orders::registers::{Registers, Source};
 
 /// A cycle of causes: each step comes before the next, and the last before the first.
@@ -24,21 +24,19 @@ pub(crate) fn causal_order(registers: &Registers<'_>) -> Result<Vec<u32>, Cycle>
     sorter.finish()
 }
 
-/// Sorts steps by the line that shows that they had happened: a write by its invocation, a read by
-/// its completion.
-fn by_moment(registers: &Registers<'_>) -> impl Iterator<Item = u32> {
-    let moment = |number: u32| {
-        let entry = registers.entry(number);
-        let waits = registers.step(number).reads != Source::None && entry.is_ok();
-        if waits { entry.completed } else { entry.invoked }
-    };
-    let numbers = 0..registers.steps.len() as u32;
-    // Sorts packed keys instead of using a table indexed by line, because the store of a single key
-    // has far fewer steps than the history has lines.
-    let mut moments: Vec<u64> =
-        numbers.map(|number| u64::from(moment(number)) << 32 | u64::from(number)).collect();
-    moments.sort_unstable();
-    moments.into_iter().map(|moment| moment as u32)
+/// Whether every read with a known source returns the latest write of its key in `order`. Then no
+/// read can have a newer write in its past.
+pub(crate) fn is_sequential(registers: &Registers<'_>, order: &[u32]) -> bool {
+    let mut held = vec![Source::Initial; registers.keys.len()];
+    order.iter().all(|number| {
+        let step = registers.step(*number);
+        let held = &mut held[step.key as usize];
+        let is_latest = step.reads == *held || matches!(step.reads, Source::None | Source::Unclear);
+        if step.writes {
+            *held = Source::Of(*number);
+        }
+        is_latest
+    })
 }
 
 /// Places steps in order, but none before the earlier steps of its session and its source.

@@ -3,11 +3,13 @@
 //! Every sentence describes one edge: a step comes before another because one session ran both,
 //! because one read from the other, or because a read returned one and not the other.
 
+use std::cell::LazyCell;
 use std::collections::VecDeque;
 
-use hashbrown::HashSet;
+use hashbrown::{HashMap, HashSet};
 
 use crate::AnomalyKind;
+use crate::algorithms::orders::graph::Graph;
 use crate::algorithms::orders::registers::{Registers, Source};
 use crate::finding::Anomaly;
 use crate::histories::prose::{LabelledOperations, enumerate, shorten};
@@ -61,10 +63,16 @@ pub(crate) fn anomaly_beside(
 /// Returns the reads that prove that unanswered `steps` happened: for each, a chain of readers up
 /// to one that was answered.
 fn shown(registers: &Registers<'_>, steps: &[u32]) -> Vec<(u32, u32)> {
+    let readers = LazyCell::new(|| {
+        let reads = 0..registers.steps.len() as u32;
+        let edges: Vec<_> = reads.filter_map(|read| Some((registers.found(read)?, read))).collect();
+        Graph::of(registers.versions(), &edges)
+    });
+    let members: HashSet<u32> = steps.iter().copied().collect();
     let mut shown = Vec::new();
     for step in steps.iter().filter(|step| !registers.entry(**step).is_ok()) {
-        let among = |(_, reader): &(u32, u32)| steps.contains(reader);
-        let chain = chain_to_answer(registers, *step);
+        let among = |(_, reader): &(u32, u32)| members.contains(reader);
+        let chain = chain_to_answer(registers, &readers, *step);
         // If the proof already contains the read, it need not be repeated.
         if !(chain.len() == 1 && among(&chain[0])) {
             shown.extend(chain);
@@ -76,18 +84,17 @@ fn shown(registers: &Registers<'_>, steps: &[u32]) -> Vec<(u32, u32)> {
 }
 
 /// Returns the shortest chain of readers from an unanswered step to one that was answered.
-fn chain_to_answer(registers: &Registers<'_>, step: u32) -> Vec<(u32, u32)> {
-    let mut chains = VecDeque::from([vec![(step, step)]]);
-    let mut known: HashSet<u32> = HashSet::from([step]);
-    while let Some(chain) = chains.pop_front() {
-        let last = chain[chain.len() - 1].1;
+fn chain_to_answer(registers: &Registers<'_>, readers: &Graph, step: u32) -> Vec<(u32, u32)> {
+    let (mut queue, mut sources) = (VecDeque::from([step]), HashMap::new());
+    while let Some(last) = queue.pop_front() {
         if registers.entry(last).is_ok() {
-            return chain[1..].to_vec();
+            let link = |reader: u32| sources.get(&reader).map(|source| (*source, reader));
+            return std::iter::successors(link(last), |(source, _)| link(*source)).collect();
         }
-        let numbers = 0..registers.steps.len() as u32;
-        let reads = |reader: &u32| registers.step(*reader).reads == Source::Of(last);
-        for reader in numbers.filter(reads).filter(|reader| known.insert(*reader)) {
-            chains.push_back([&chain[..], &[(last, reader)]].concat());
+        // Each step has one source, so only the first can be reached twice.
+        for reader in readers.successors(last).iter().filter(|reader| **reader != step) {
+            sources.insert(*reader, last);
+            queue.push_back(*reader);
         }
     }
     Vec::new()

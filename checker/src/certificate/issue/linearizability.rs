@@ -53,7 +53,12 @@ impl Linearizability {
                 let kind = model.expect("an invalid key was checked against a model");
                 let witness =
                     certificate::closed(kind, &initial, Time::Real, &all, &anomaly.witness);
-                checked(Time::Real, &all, entry(Claim::Invalid { anomaly: anomaly.name, witness }))
+                checked(
+                    ledger,
+                    Time::Real,
+                    &all,
+                    entry(Claim::Invalid { anomaly: anomaly.name, witness }),
+                )
             }
         }
     }

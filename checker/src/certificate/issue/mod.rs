@@ -1,11 +1,11 @@
 //! Builds certificates from the results of checkers. Verification uses nothing in this folder.
 
+mod causal;
 mod linearizability;
 mod sequential;
 mod transactions;
 
 use super::Certificate;
-use crate::algorithms::orders::causes_first;
 use crate::checkers::{Guess, Sequential, UnknownInitial};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -31,10 +31,6 @@ impl Property {
 
     fn certificate_of(self, history: &History, terms: &CheckSettings) -> Option<Certificate> {
         let all = Keyspace::all;
-        let order = || match self {
-            Property::Causal | Property::Sessions => causes_first(history.ledger()),
-            _ => Vec::new(),
-        };
         match self {
             Property::Linearizability => {
                 Some(terms.linearizability(all()).certificate(&history.with_final_client_reads()))
@@ -42,12 +38,14 @@ impl Property {
             Property::Sequential => {
                 Some(Sequential::new(all()).within(terms.budget.clone()).certificate(history))
             }
+            Property::Causal => Some(causal::of_causality(history, &terms.budget)),
+            Property::Sessions => Some(causal::of_sessions(history, &terms.budget)),
             Property::Isolation(level) => {
                 Some(terms.transactions(all(), level).certificate(history))
             }
             _ if self.is_certified() => {
                 let finding = self.strict_checker(terms).check(history);
-                let certificate = Certificate::unverified(self, history, finding, order);
+                let certificate = Certificate::unverified(self, history, finding, Vec::new);
                 Some(Certificate { bank: terms.bank.clone(), ..certificate }.verified(history))
             }
             _ => None,

@@ -37,7 +37,7 @@ impl Sequential {
             };
             let key = of.key.map(|key| ledger.words().str(key).to_owned());
             let of = certificate::OfKey { key, model: Some(Kind::Register), initial, claim };
-            checked(Time::Session, &all, of)
+            checked(ledger, Time::Session, &all, of)
         });
         let (property, keys) = (Property::Sequential, keys.collect());
         Certificate { property, operations: ledger.entries().len(), keys, ..Certificate::default() }

@@ -10,9 +10,9 @@
 //!
 //! Source: Bouajjani, Enea, Guerraoui and Hamza, "On Verifying Causal Consistency", POPL 2017.
 
+use super::sources::check_store;
 use crate::algorithms::orders::patterns::{Causal as Guarantee, bad_patterns};
 use crate::algorithms::orders::registers::Registers;
-use crate::algorithms::orders::ruling::Ruling;
 use crate::finding::{Checker, Finding};
 use crate::history::History;
 use crate::keyspace::Keyspace;
@@ -38,10 +38,23 @@ impl Causal {
         Causal { promise: Guarantee::Convergence, ..self }
     }
 
-    /// Sets the budget for the vector clocks.
+    /// Sets the budget, which limits the search for the sources of repeated values.
     #[must_use]
     pub fn within(self, budget: Budget) -> Causal {
         Causal { budget, ..self }
+    }
+
+    /// Returns the finding, with the store that it is about.
+    pub(crate) fn decide<'h>(&self, history: &'h History) -> (Registers<'h>, Finding) {
+        let (registers, ruling) =
+            check_store(history.ledger(), &self.keyspace, &self.budget, |store| {
+                bad_patterns(store, self.promise, &self.budget)
+            });
+        let good = match self.promise {
+            Guarantee::Consistency => "causally consistent",
+            Guarantee::Convergence => "causally convergent",
+        };
+        (registers, ruling.finding(self.name(), &self.keyspace, good))
     }
 }
 
@@ -54,16 +67,6 @@ impl Checker for Causal {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let registers = Registers::of(history.ledger(), &self.keyspace);
-        let good = match self.promise {
-            Guarantee::Consistency => "causally consistent",
-            Guarantee::Convergence => "causally convergent",
-        };
-        let mut ruling = Ruling::of(&registers);
-        match bad_patterns(&registers, self.promise, &self.budget) {
-            Ok(anomalies) => ruling.broken(anomalies),
-            Err(halted) => ruling.open(halted.undecided()),
-        }
-        ruling.finding(self.name(), &self.keyspace, good)
+        self.decide(history).1
     }
 }

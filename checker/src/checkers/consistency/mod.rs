@@ -8,6 +8,7 @@ pub(super) mod linearizability;
 pub(super) mod pipelines;
 pub(super) mod sequential;
 pub(super) mod sessions;
+mod sources;
 pub(super) mod stale_reads;
 pub(super) mod staleness;
 pub(super) mod transactions;

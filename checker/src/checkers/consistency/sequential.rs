@@ -4,7 +4,7 @@
 //! different clients matters only if a client could observe it. Unlike linearizability, it is not
 //! local: it can hold for each key and fail for all keys together. So by default all keys are
 //! checked together. The check of each key by itself is known as coherence, and is available
-//! separately. The problem is NP-complete: if the budget is spent, the verdict is `Unknown`, and
+//! separately. Across keys the problem is NP-complete: if the budget is spent, the verdict is `Unknown`, and
 //! the summary reports the result for each key.
 //!
 //! Source: Lamport, "How to Make a Multiprocessor Computer That Correctly Executes Multiprocess
@@ -12,6 +12,7 @@
 
 use rayon::prelude::*;
 
+use super::sources::linearized;
 use crate::algorithms::orders::registers::Registers;
 use crate::algorithms::orders::ruling::Ruling;
 use crate::algorithms::orders::sequence::{Sequence, sequence};
@@ -54,11 +55,23 @@ impl Sequential {
         // The parallel iterator is indexed, so results keep the order of the keys.
         keys.into_par_iter()
             .map(|of| {
-                let registers = Registers::of_keys(ledger, std::slice::from_ref(&of));
-                let sequence = sequence(&registers, &self.budget);
+                let (registers, sequence) = self.decide(ledger, std::slice::from_ref(&of));
                 (of, registers, sequence)
             })
             .collect()
+    }
+
+    /// Checks `keys` together. Returns the result, with the store that it is about.
+    fn decide<'l>(&self, ledger: &'l Ledger, keys: &[OfKey]) -> (Registers<'l>, Sequence) {
+        let registers = Registers::of_keys(ledger, keys);
+        let result = sequence(&registers, &self.budget);
+        if let Sequence::Open(_) = result
+            && let Some(resolved) = linearized(&registers, keys, &self.budget)
+            && let order @ Sequence::Order(_) = sequence(&resolved, &self.budget)
+        {
+            return (resolved, order);
+        }
+        (registers, result)
     }
 }
 
@@ -69,10 +82,12 @@ impl Checker for Sequential {
 
     fn check(&self, history: &History) -> Finding {
         let ledger = history.ledger();
-        let registers = Registers::of(ledger, &self.keyspace);
-        let mut ruling = Ruling::of(&registers);
         if self.is_each_key {
-            for (of, _, sequence) in self.each_key(ledger) {
+            let keys = self.each_key(ledger);
+            let mut registers = Registers::of(ledger, &self.keyspace);
+            registers.unjudged = keys.iter().flat_map(|(_, own, _)| own.unjudged.clone()).collect();
+            let mut ruling = Ruling::of(&registers);
+            for (of, _, sequence) in keys {
                 match sequence {
                     Sequence::Order(_) => {}
                     Sequence::None(anomalies) => ruling.broken(anomalies),
@@ -84,7 +99,9 @@ impl Checker for Sequential {
             }
             return ruling.finding(self.name(), &self.keyspace, "sequentially consistent by key");
         }
-        match sequence(&registers, &self.budget) {
+        let (registers, sequence) = self.decide(ledger, &ledger.by_key(&self.keyspace));
+        let mut ruling = Ruling::of(&registers);
+        match sequence {
             Sequence::Order(_) => {}
             Sequence::None(anomalies) => ruling.broken(anomalies),
             Sequence::Open(why) => {

@@ -12,9 +12,9 @@
 //! By default real time does not order writes, which suits stores that order versions by a clock or a quorum.
 //! Under clock skew, a lost update appears as a violated session guarantee.
 
+use super::sources::check_store;
 use crate::algorithms::orders::patterns::thin_air_reads;
 use crate::algorithms::orders::registers::Registers;
-use crate::algorithms::orders::ruling::Ruling;
 use crate::algorithms::orders::sessions::promises::SessionGuarantee;
 use crate::algorithms::orders::sessions::versions;
 use crate::finding::{Checker, Finding};
@@ -55,10 +55,32 @@ impl Sessions {
         Sessions { is_real_time: true, ..self }
     }
 
-    /// Sets the budget for the pass over the operations of sessions.
+    /// Sets the budget, which limits the search for the sources of repeated values.
     #[must_use]
     pub fn within(self, budget: Budget) -> Sessions {
         Sessions { budget, ..self }
+    }
+
+    /// Returns the finding, with the store that it is about.
+    pub(crate) fn decide<'h>(&self, history: &'h History) -> (Registers<'h>, Finding) {
+        let (registers, ruling) =
+            check_store(history.ledger(), &self.keyspace, &self.budget, |store| {
+                let mut anomalies = thin_air_reads(store);
+                match versions::broken(store, &self.promises, self.is_real_time, &self.budget) {
+                    Ok(broken) => anomalies.extend(broken),
+                    Err(spent) if anomalies.is_empty() => return Err(spent),
+                    Err(_) => {}
+                }
+                Ok(anomalies)
+            });
+        let names: Vec<String> = self.promises.iter().map(SessionGuarantee::to_string).collect();
+        // The anomalies name what is violated. A list of all guarantees would accuse the others too.
+        let good = if ruling.is_broken() {
+            "consistent with the session guarantees".to_owned()
+        } else {
+            format!("consistent with {}", names.join(", "))
+        };
+        (registers, ruling.finding(self.name(), &self.keyspace, &good))
     }
 }
 
@@ -68,20 +90,6 @@ impl Checker for Sessions {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let registers = Registers::of(history.ledger(), &self.keyspace);
-        let mut ruling = Ruling::of(&registers);
-        ruling.broken(thin_air_reads(&registers));
-        match versions::broken(&registers, &self.promises, self.is_real_time, &self.budget) {
-            Ok(anomalies) => ruling.broken(anomalies),
-            Err(halted) => ruling.open(halted.undecided()),
-        }
-        let names: Vec<String> = self.promises.iter().map(SessionGuarantee::to_string).collect();
-        // The anomalies name what is violated. A list of all guarantees would accuse the others too.
-        let good = if ruling.is_broken() {
-            "consistent with the session guarantees".to_owned()
-        } else {
-            format!("consistent with {}", names.join(", "))
-        };
-        ruling.finding(self.name(), &self.keyspace, &good)
+        self.decide(history).1
     }
 }

@@ -16,14 +16,14 @@ fn nodes_that_reach_each_other_are_one_component() {
 #[test]
 fn the_shortest_cycle_of_each_component_is_shown() {
     let edges = [(0, 1), (1, 2), (2, 3), (3, 0), (2, 1), (4, 5), (5, 4)];
-    assert_eq!(Graph::of(6, &edges).cycles(|_| true), [vec![1, 2], vec![4, 5]]);
+    assert_eq!(Graph::of(6, &edges).cycles(|_| true, |_| true), [vec![1, 2], vec![4, 5]]);
 }
 
 #[test]
 fn a_cycle_through_one_node_that_counts_is_none() {
     let graph = Graph::of(3, &[(0, 1), (1, 0), (1, 2), (2, 1)]);
-    assert!(graph.cycles(|node| node == 0).is_empty());
-    assert_eq!(graph.cycles(|node| node != 1), [vec![0, 1, 2, 1]]);
+    assert!(graph.cycles(|node| node == 0, |_| true).is_empty());
+    assert_eq!(graph.cycles(|node| node != 1, |_| true), [vec![0, 1, 2, 1]]);
 }
 
 #[test]

@@ -11,7 +11,6 @@ mod pipelines;
 mod reasons;
 mod run;
 mod shrink;
-mod stretches;
 mod words;
 mod writers;
 mod zone_numbering;

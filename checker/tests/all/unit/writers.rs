@@ -1,4 +1,4 @@
-//! Tests `src/algorithms/orders/writers.rs`.
+//! Tests `src/algorithms/orders/interleaving/writers.rs`.
 
 use checker::test_support::last_until;
 

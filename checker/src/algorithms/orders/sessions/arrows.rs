@@ -14,30 +14,24 @@
 //! guarantees are checked separately: without monotonic writes, the writes of a session have no
 //! fixed order.
 //!
-//! A second pass adds the constraints from the databases of servers; see `holdings`.
+//! The databases of servers add constraints across keys: a read returns the newest write that its
+//! server held, and a write is newer than all that its server held. Of these, only those that
+//! `causality` needs to find a cycle are added.
 
-use crate::algorithms::orders::clocks::Halted;
+use crate::algorithms::orders::causality::{
+    Arbitration, Overwrite, Pasts, arbitrate, uninitialized_reads,
+};
 use crate::algorithms::orders::graph::Graph;
 use crate::algorithms::orders::registers::{Registers, Source};
 use crate::algorithms::orders::sessions::promises::SessionGuarantee;
-use crate::algorithms::orders::sessions::suspects::Suspects;
 use crate::algorithms::orders::sorting::Cycle;
-use crate::search::Budget;
+use crate::search::{Budget, Spent};
 
-/// Returns only the edges for real time. The number of an auxiliary node is that of its write plus
-/// a multiple of the number of steps.
-pub(crate) fn real_time(registers: &Registers<'_>, counts: impl Fn(u32) -> bool) -> Vec<Arrow> {
-    let mut arrows = Arrows::none(registers, &[], None);
-    arrows.real_time(counts);
-    arrows.drawn
-}
-
-/// The context in which edges are added, and the limit on their size.
+/// The context in which edges are added.
 pub(crate) struct Within<'w> {
-    /// The steps between which edges matter.
-    pub(crate) suspects: &'w Suspects,
     /// All steps, causes before effects.
     pub(crate) order: Result<&'w [u32], &'w Cycle>,
+    pub(crate) is_real_time: bool,
     pub(crate) budget: &'w Budget,
 }
 
@@ -79,8 +73,6 @@ pub(crate) struct Fault {
 pub(crate) struct Arrows<'r, 'l> {
     pub(crate) registers: &'r Registers<'l>,
     pub(crate) promises: &'r [SessionGuarantee],
-    /// The steps between which edges are added; between all if `None`.
-    suspects: Option<&'r Suspects>,
     pub(crate) drawn: Vec<Arrow>,
     pub(crate) faults: Vec<Fault>,
     /// Reads of the initial state by servers that held a write of the key.
@@ -105,34 +97,25 @@ struct Memory {
 const NOTHING: u32 = u32::MAX;
 
 impl<'r, 'l> Arrows<'r, 'l> {
-    /// Builds the constraints of `promises` between the suspects of `within`. Returns why if a
-    /// limit was reached.
+    /// Builds the constraints of `promises`. Returns why if a limit was reached.
     pub(crate) fn of(
         registers: &'r Registers<'l>,
         promises: &'r [SessionGuarantee],
-        is_real_time: bool,
-        within: &Within<'r>,
-    ) -> Result<Arrows<'r, 'l>, Halted> {
-        let mut arrows = Arrows::none(registers, promises, Some(within.suspects));
+        within: &Within<'_>,
+    ) -> Result<Arrows<'r, 'l>, Spent> {
+        let (drawn, faults, bare, self_edges) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut arrows =
+            Arrows { registers, promises, drawn, faults, bare, self_edges, circle: None };
         arrows.of_sessions();
-        if is_real_time {
-            arrows.real_time(|write| within.suspects.covers(write));
+        if within.is_real_time {
+            arrows.real_time();
         }
         arrows.of_databases(within)?;
         Ok(arrows)
     }
 
-    fn none(
-        registers: &'r Registers<'l>,
-        promises: &'r [SessionGuarantee],
-        suspects: Option<&'r Suspects>,
-    ) -> Arrows<'r, 'l> {
-        let (drawn, faults, bare, self_edges) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        Arrows { registers, promises, suspects, drawn, faults, bare, self_edges, circle: None }
-    }
-
     /// Whether `promise` is being checked.
-    pub(crate) fn has(&self, promise: SessionGuarantee) -> bool {
+    fn has(&self, promise: SessionGuarantee) -> bool {
         self.promises.contains(&promise)
     }
 
@@ -153,14 +136,34 @@ impl<'r, 'l> Arrows<'r, 'l> {
         }
     }
 
-    /// Adds an edge if both steps can be on a common cycle.
-    pub(crate) fn draw(&mut self, tail: u32, head: u32, ground: OrderReason, by: (u32, u32)) {
-        let steps = self.registers.steps.len() as u32;
-        let joins = |suspects: &Suspects| suspects.joins(tail % steps, head % steps);
-        // Real-time nodes have no path back to their write, so they are not in its component.
-        if ground != OrderReason::RealTime && !self.suspects.is_none_or(joins) {
-            return;
+    /// Adds the constraints from the databases of servers, if they lead to a contradiction.
+    fn of_databases(&mut self, within: &Within<'_>) -> Result<(), Spent> {
+        let follow = self.has(SessionGuarantee::WritesFollowReads);
+        if follow && let Err(cycle) = within.order {
+            self.circle = Some(cycle.clone());
+            return Ok(());
         }
+        // Monotonic writes alone say nothing about the database of a later read.
+        let has_any =
+            follow || self.has(SessionGuarantee::MonotonicWrites) && self.promises.len() > 1;
+        if !has_any {
+            return Ok(());
+        }
+        let pasts = Pasts::of(self.registers, self.promises, within.order.ok());
+        self.bare = uninitialized_reads(&pasts, within.budget)?;
+        let steps = 0..self.registers.steps.len() as u32;
+        let order = within.order.map_or_else(|_| steps.collect(), <[u32]>::to_vec);
+        let edges = self.drawn.iter().map(|arrow| (arrow.tail, arrow.head)).collect();
+        if let Arbitration::Cyclic(overwrites) = arbitrate(&pasts, &order, edges, within.budget)? {
+            for Overwrite { lost, kept, by } in overwrites {
+                let ground = if by == kept { OrderReason::Accepted } else { OrderReason::Held };
+                self.draw(lost, kept, ground, (by, by));
+            }
+        }
+        Ok(())
+    }
+
+    fn draw(&mut self, tail: u32, head: u32, ground: OrderReason, by: (u32, u32)) {
         self.drawn.push(Arrow { tail, head, ground, by });
     }
 
@@ -170,7 +173,7 @@ impl<'r, 'l> Arrows<'r, 'l> {
     }
 
     /// Returns the auxiliary node for all that a session had read up to this read.
-    pub(crate) fn seen(&self, read: u32) -> u32 {
+    fn seen(&self, read: u32) -> u32 {
         2 * self.registers.steps.len() as u32 + read
     }
 
@@ -273,10 +276,10 @@ impl<'r, 'l> Arrows<'r, 'l> {
 
     /// For each key, orders every write that was acknowledged before another began before that
     /// other.
-    fn real_time(&mut self, counts: impl Fn(u32) -> bool) {
+    fn real_time(&mut self) {
         let registers = self.registers;
         let writes = 0..registers.steps.len() as u32;
-        let writes = writes.filter(|at| registers.step(*at).writes && counts(*at));
+        let writes = writes.filter(|at| registers.step(*at).writes);
         let mut begun: Vec<u32> = writes.collect();
         begun.sort_by_key(|write| registers.step(*write).key);
         let mut ended: Vec<u32> =
@@ -308,10 +311,12 @@ impl<'r, 'l> Arrows<'r, 'l> {
         }
     }
 
-    /// Returns one short cycle for each strongly connected component of writes.
+    /// Returns one short cycle for each of the first strongly connected components of writes.
     pub(crate) fn cycles(&self) -> Vec<Vec<u32>> {
         let (graph, nodes) = self.graph();
-        let cycles = graph.cycles(|node| self.is_write(nodes[node as usize]));
+        let mut is_wanted = self.registers.few_of_each_key();
+        let is_write = |node: u32| self.is_write(nodes[node as usize]);
+        let cycles = graph.cycles(is_write, |node| is_wanted(nodes[node as usize]));
         let name = |cycle: Vec<u32>| cycle.into_iter().map(|node| nodes[node as usize]).collect();
         cycles.into_iter().map(name).collect()
     }
@@ -338,10 +343,5 @@ impl<'r, 'l> Arrows<'r, 'l> {
     pub(crate) fn has_fault(&self) -> bool {
         let is_sound = self.faults.is_empty() && self.bare.is_empty() && self.self_edges.is_empty();
         !is_sound || self.circle.is_some()
-    }
-
-    pub(crate) fn has_cycle(&self) -> bool {
-        let (graph, nodes) = self.graph();
-        graph.has_cycle(|node| self.is_write(nodes[node as usize]))
     }
 }

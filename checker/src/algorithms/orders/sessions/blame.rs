@@ -5,9 +5,10 @@
 //! constraints come from. For each key, it is reported only if no smaller set of guarantees is
 //! broken.
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 
 use crate::AnomalyKind;
+use crate::algorithms::orders::causality::EXPLAINED;
 use crate::algorithms::orders::patterns::cyclic_co;
 use crate::algorithms::orders::registers::{Registers, Source};
 use crate::algorithms::orders::sessions::arrows::{Arrow, Arrows, Fault, OrderReason};
@@ -17,14 +18,13 @@ use crate::algorithms::orders::telling::{self, Telling};
 use crate::finding::Anomaly;
 use crate::histories::prose::enumerate;
 
-/// At most this many anomalies of each name are explained.
-const EXPLAINED: usize = 8;
-
 /// The anomalies reported so far.
 pub(crate) struct Blame<'r, 'l> {
     registers: &'r Registers<'l>,
     /// For each key, the sets of guarantees that were reported as broken.
     known: HashMap<u32, Vec<Vec<SessionGuarantee>>>,
+    /// How often each set of guarantees was reported.
+    counts: HashMap<Vec<SessionGuarantee>, usize>,
     anomalies: Vec<Anomaly>,
 }
 
@@ -38,7 +38,7 @@ struct Edge {
 impl<'r, 'l> Blame<'r, 'l> {
     /// Starts without any anomaly.
     pub(crate) fn of(registers: &'r Registers<'l>) -> Blame<'r, 'l> {
-        Blame { registers, known: HashMap::new(), anomalies: Vec::new() }
+        Blame { registers, known: HashMap::new(), counts: HashMap::new(), anomalies: Vec::new() }
     }
 
     /// Returns all anomalies.
@@ -46,25 +46,21 @@ impl<'r, 'l> Blame<'r, 'l> {
         self.anomalies
     }
 
-    /// Reports every contradiction in `arrows`.
-    pub(crate) fn tell(&mut self, arrows: &Arrows<'_, '_>) {
+    /// Reports every contradiction in `arrows`, which have these `cycles`.
+    pub(crate) fn tell(&mut self, arrows: &Arrows<'_, '_>, cycles: &[Vec<u32>]) {
         for fault in &arrows.faults {
             if self.is_new(fault.read, &[fault.promise]) {
-                self.push(before_initial(self.registers, *fault));
+                self.anomalies.push(before_initial(self.registers, *fault));
             }
         }
         for arrow in &arrows.self_edges {
             self.tell_cycle(&[Edge { arrow: *arrow, way: Vec::new() }]);
         }
-        let cycles = arrows.cycles();
-        let first = |arrow: &Arrow| ((arrow.tail, arrow.head), *arrow);
-        let drawn: HashMap<(u32, u32), Arrow> = if cycles.is_empty() {
-            HashMap::new()
-        } else {
-            arrows.drawn.iter().rev().map(first).collect()
-        };
+        let nodes: HashSet<u32> = cycles.iter().flatten().copied().collect();
+        let on_cycles = arrows.drawn.iter().rev().filter(|arrow| nodes.contains(&arrow.tail));
+        let drawn = on_cycles.map(|arrow| ((arrow.tail, arrow.head), *arrow)).collect();
         for cycle in cycles {
-            self.tell_cycle(&edges(arrows, &cycle, &drawn));
+            self.tell_cycle(&edges(arrows, cycle, &drawn));
         }
         for read in &arrows.bare {
             self.tell_bare(arrows.promises, *read);
@@ -74,12 +70,12 @@ impl<'r, 'l> Blame<'r, 'l> {
         {
             let kind = AnomalyKind::WritesFollowReads;
             let Anomaly { key, witness, because, .. } = cyclic_co(self.registers, circle);
-            self.push(Anomaly::new(kind, key, witness, because));
+            self.anomalies.push(Anomaly::new(kind, key, witness, because));
         }
     }
 
     /// Whether no subset of `promises` was already reported as broken for the key of `step`.
-    /// Records `promises` if so.
+    /// Records `promises` if so, and returns false if they were reported for enough keys.
     fn is_new(&mut self, step: u32, promises: &[SessionGuarantee]) -> bool {
         let known = self.known.entry(self.registers.step(step).key).or_default();
         let explains =
@@ -88,14 +84,9 @@ impl<'r, 'l> Blame<'r, 'l> {
             return false;
         }
         known.push(promises.to_vec());
-        true
-    }
-
-    fn push(&mut self, anomaly: Anomaly) {
-        let same = self.anomalies.iter().filter(|known| known.name == anomaly.name);
-        if same.count() < EXPLAINED {
-            self.anomalies.push(anomaly);
-        }
+        let count = self.counts.entry(promises.to_vec()).or_default();
+        *count += 1;
+        *count <= EXPLAINED
     }
 
     fn tell_cycle(&mut self, edges: &[Edge]) {
@@ -110,7 +101,7 @@ impl<'r, 'l> Blame<'r, 'l> {
             own.into_iter().chain(edge.way.iter().map(|link| link.promise))
         }));
         if self.is_new(edges[0].arrow.tail, &promises) {
-            self.push(cyclic(self.registers, &promises, edges));
+            self.anomalies.push(cyclic(self.registers, &promises, edges));
         }
     }
 
@@ -126,7 +117,7 @@ impl<'r, 'l> Blame<'r, 'l> {
             return;
         }
         let steps = [write, read].into_iter().chain(steps_of(registers, &links));
-        self.push(joint_anomaly(registers, &broken, steps, |telling| {
+        self.anomalies.push(joint_anomaly(registers, &broken, steps, |telling| {
             format!(
                 "Then {}. However {} returned {}, the key's initial value: a contradiction.",
                 holds(telling, write, read, &links),

@@ -2,7 +2,7 @@
 //! every session.
 //!
 //! Replies contain no versions. So the guarantees hold exactly if there is an order of the writes
-//! of each key, and for each read a database as `database` defines it, such that every read
+//! of each key, and for each read a database as `causality` defines it, such that every read
 //! returned the newest write of its key in its database, and writes are in the order in which their
 //! session wrote them (monotonic writes) or read them (writes follow reads). If there are none, no
 //! order of versions in the store can explain the replies. `arrows` computes which write must come
@@ -29,22 +29,18 @@
 //! imply about each other. Conflicting orders of two keys are not found if each key alone has an
 //! order (that is causal convergence), and reads with an unknown source are ignored.
 //!
-//! *Cost*: if causes and overwrites have one order, all guarantees hold, and one walk with vector
-//! clocks shows this. Otherwise only the `scene` of the contradiction is checked, guarantee by
-//! guarantee.
+//! *Cost*: if the causal order is sequential, all guarantees hold, and one pass shows this.
+//! Otherwise the guarantees are checked together, and after a contradiction also one by one.
 //!
 //! Source: Terry et al., 1994; Brzeziński, Sobaniec and Wawrzyniak, 2004.
 
-use crate::algorithms::orders::clocks::Halted;
 use crate::algorithms::orders::registers::Registers;
 use crate::algorithms::orders::sessions::arrows::{Arrows, Within};
 use crate::algorithms::orders::sessions::blame::Blame;
 use crate::algorithms::orders::sessions::promises::SessionGuarantee;
-use crate::algorithms::orders::sessions::scene::Scene;
-use crate::algorithms::orders::sessions::suspects::Suspects;
-use crate::algorithms::orders::sorting::{Cycle, causal_order};
+use crate::algorithms::orders::sorting::{causal_order, is_sequential};
 use crate::finding::Anomaly;
-use crate::search::Budget;
+use crate::search::{Budget, Spent};
 
 /// Returns the broken guarantees, the first violation for each key. Each guarantee is reported
 /// alone if it is broken by itself, otherwise the set that cannot hold together.
@@ -53,47 +49,41 @@ pub(crate) fn broken(
     promises: &[SessionGuarantee],
     is_real_time: bool,
     budget: &Budget,
-) -> Result<Vec<Anomaly>, Halted> {
-    let is_transitive = |promise: &SessionGuarantee| {
-        matches!(promise, SessionGuarantee::MonotonicWrites | SessionGuarantee::WritesFollowReads)
-    };
-    let everywhere = |order: Result<&[u32], &Cycle>| {
-        let within = Within { suspects: &Suspects::all(registers), order, budget };
-        contradictions(registers, promises, is_real_time, &within)
-    };
-    // Without the two transitive guarantees, each session is independent and no causal order is
-    // needed.
-    if !promises.iter().any(is_transitive) {
-        return everywhere(Ok(&[]));
+) -> Result<Vec<Anomaly>, Spent> {
+    let order = causal_order(registers);
+    if let Ok(order) = &order
+        && is_sequential(registers, order)
+        && (!is_real_time || agrees_with_time(registers, order))
+    {
+        return Ok(Vec::new());
     }
-    let order = match causal_order(registers) {
-        Ok(order) => order,
-        Err(circle) => return everywhere(Err(&circle)),
-    };
-    let scene = Scene::of(registers, &order, is_real_time, budget)?;
-    let Some(Scene { registers, order, suspects }) = &scene else { return Ok(Vec::new()) };
-    let within = Within { suspects, order: Ok(order), budget };
-    contradictions(registers, promises, is_real_time, &within)
-}
-
-/// Returns the contradictions to `promises` among the steps of `registers`.
-fn contradictions(
-    registers: &Registers<'_>,
-    promises: &[SessionGuarantee],
-    is_real_time: bool,
-    within: &Within<'_>,
-) -> Result<Vec<Anomaly>, Halted> {
-    let together = Arrows::of(registers, promises, is_real_time, within)?;
-    if !together.has_fault() && !together.has_cycle() {
+    let within = Within { order: order.as_deref(), is_real_time, budget };
+    let together = Arrows::of(registers, promises, &within)?;
+    let cycles = together.cycles();
+    if !together.has_fault() && cycles.is_empty() {
         return Ok(Vec::new());
     }
     let mut blame = Blame::of(registers);
     // Contradictions that need no guarantee are reported first, so that no guarantee is blamed for
     // them.
-    blame.tell(&Arrows::of(registers, &[], is_real_time, within)?);
-    for promise in promises {
-        blame.tell(&Arrows::of(registers, std::slice::from_ref(promise), is_real_time, within)?);
+    for alone in std::iter::once(&[][..]).chain(promises.chunks(1)) {
+        let arrows = Arrows::of(registers, alone, &within)?;
+        blame.tell(&arrows, &arrows.cycles());
     }
-    blame.tell(&together);
+    blame.tell(&together, &cycles);
     Ok(blame.into_anomalies())
+}
+
+/// Whether `order` respects real time between the writes of each key.
+fn agrees_with_time(registers: &Registers<'_>, order: &[u32]) -> bool {
+    let mut first_over = vec![u32::MAX; registers.keys.len()];
+    order.iter().rev().filter(|step| registers.step(**step).writes).all(|write| {
+        let entry = registers.entry(*write);
+        let over = &mut first_over[registers.step(*write).key as usize];
+        let is_in_time = entry.invoked < *over;
+        if entry.is_ok() {
+            *over = entry.completed.min(*over);
+        }
+        is_in_time
+    })
 }

@@ -14,12 +14,17 @@
 //! of violations proves nothing, and [`Registers::unjudged`] has the reasons. A key that is not
 //! used as a register is left out, with the same consequence.
 //!
+//! Every model holds if it holds for some choice of sources. [`Registers::resolved`] makes such a
+//! choice. There the absence of violations is a proof, and a violation proves nothing.
+//!
 //! Invariants: steps are sorted by invocation; `sessions[s]` holds the steps of `s`, and `rank`
 //! counts from one.
 
+mod calls;
+
 use hashbrown::HashMap;
 
-use crate::event::Function;
+use self::calls::{Call, Role, replay};
 use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::numbering::Numbering;
 use crate::keyspace::Keyspace;
@@ -83,13 +88,11 @@ struct Draft {
 /// Marks a call without a draft.
 const NOWHERE: u32 = u32::MAX;
 
-/// The writer of a value.
-#[derive(Clone, Copy)]
-struct Writer {
-    /// The source of reads of the value; [`Source::None`] if no operation writes it.
-    source: Source,
-    is_read: bool,
-}
+/// A summary has few anomalies, so at most this many candidates of one key are examined.
+const CANDIDATES_OF_KEY: usize = 4;
+
+/// At most this many candidates of all keys are examined.
+const CANDIDATES: usize = 16;
 
 impl<'l> Registers<'l> {
     /// Builds the store from the operations of `keyspace`.
@@ -99,6 +102,16 @@ impl<'l> Registers<'l> {
 
     /// Builds the store from the operations on `keys_of`.
     pub(crate) fn of_keys(ledger: &'l Ledger, keys_of: &[OfKey]) -> Registers<'l> {
+        Registers::resolved(ledger, keys_of, &HashMap::new())
+    }
+
+    /// Builds the store like [`Registers::of_keys`]. For some keys, `orders` has the numbers of
+    /// their entries in a sequential order, which decides between several possible sources.
+    pub(crate) fn resolved(
+        ledger: &'l Ledger,
+        keys_of: &[OfKey],
+        orders: &HashMap<Option<Text>, Vec<u32>>,
+    ) -> Registers<'l> {
         let mut drafts: Vec<Draft> = Vec::new();
         let (steps, sessions, keys) = (Vec::new(), Vec::new(), Vec::new());
         let (thin_air, unjudged) = (Vec::new(), Vec::new());
@@ -109,7 +122,8 @@ impl<'l> Registers<'l> {
             let calls: Result<Vec<Call>, String> = entries
                 .filter_map(|number| Call::of(ledger, &roles, *number).transpose())
                 .collect();
-            let drawn = calls.and_then(|calls| registers.draw(of, &calls, &mut drafts));
+            let order = orders.get(&of.key).map_or_default(Vec::as_slice);
+            let drawn = calls.and_then(|calls| registers.draw(of, &calls, order, &mut drafts));
             if let Err(why) = drawn {
                 registers.unjudged.push((of.key, Reason::UnsupportedOperation.because(why)));
             }
@@ -120,7 +134,13 @@ impl<'l> Registers<'l> {
     }
 
     /// Drafts the steps for the `calls` on one key, or returns why the key is no register.
-    fn draw(&mut self, of: &OfKey, calls: &[Call], drafts: &mut Vec<Draft>) -> Result<(), String> {
+    fn draw(
+        &mut self,
+        of: &OfKey,
+        calls: &[Call],
+        order: &[u32],
+        drafts: &mut Vec<Draft>,
+    ) -> Result<(), String> {
         let written = calls.iter().filter_map(|call| call.written);
         let values = Numbering::of(std::iter::once(self.ledger.initial(of.key)).chain(written));
         let is_strange =
@@ -131,7 +151,9 @@ impl<'l> Registers<'l> {
             let line = self.ledger.entry(call.entry).invoked + 1;
             return Err(format!("line {line}: a register holds one value, not several"));
         }
-        let mut writers = writers(calls, &values);
+        let writers = writers(calls, &values);
+        let replayed = replay(calls, self.ledger.initial(of.key), order);
+        let mut is_read = vec![false; calls.len()];
         let key = self.keys.len() as u32;
         self.keys.push(of.key);
         let first = drafts.len();
@@ -156,13 +178,16 @@ impl<'l> Registers<'l> {
                     draft(at, Source::Unclear);
                     continue;
                 };
-                let Writer { source, is_read } = &mut writers[value];
-                draft(at, *source);
-                unclear += usize::from(*source == Source::Unclear);
+                let source = match writers[value] {
+                    Source::Unclear => replayed[at as usize],
+                    only => only,
+                };
+                draft(at, source);
+                unclear += usize::from(source == Source::Unclear);
                 // An unanswered write whose value was read did happen. If it is a compare-and-set,
                 // the value that it found was read too.
-                if let Source::Of(call) = *source
-                    && !std::mem::replace(is_read, true)
+                if let Source::Of(call) = source
+                    && !std::mem::replace(&mut is_read[call as usize], true)
                     && !calls[call as usize].is_certain
                 {
                     pending.push(call);
@@ -220,10 +245,14 @@ impl<'l> Registers<'l> {
             Ok(place) => Source::Of(place as u32),
             Err(_) => Source::Unclear,
         };
-        let mut sessions = vec![Vec::new(); self.sessions.len()];
+        let (mut sessions, mut renumbered) = (Vec::new(), HashMap::new());
         let mut steps = Vec::with_capacity(part.len());
         for (number, old) in (0..).zip(part) {
             let mut step = *self.step(*old);
+            step.session = *renumbered.entry(step.session).or_insert_with(|| {
+                sessions.push(Vec::new());
+                sessions.len() as u32 - 1
+            });
             let own: &mut Vec<u32> = &mut sessions[step.session as usize];
             own.push(number);
             step.rank = own.len() as u32;
@@ -258,6 +287,40 @@ impl<'l> Registers<'l> {
         self.ledger.entry(self.step(number).entry)
     }
 
+    /// Returns the number of versions. A write's is its step, and the initial states of the keys
+    /// follow the steps.
+    pub(crate) fn versions(&self) -> usize {
+        self.steps.len() + self.keys.len()
+    }
+
+    /// Returns the version that a step read, if it is known.
+    pub(crate) fn found(&self, number: u32) -> Option<u32> {
+        let step = self.step(number);
+        match step.reads {
+            Source::Of(write) => Some(write),
+            Source::Initial => Some(self.steps.len() as u32 + step.key),
+            Source::None | Source::Unclear => None,
+        }
+    }
+
+    /// Returns the version that a step wrote, or else the one that it read.
+    pub(crate) fn left(&self, number: u32) -> Option<u32> {
+        if self.step(number).writes { Some(number) } else { self.found(number) }
+    }
+
+    /// Returns a filter that accepts the first few steps of each key, and few in all. It limits the
+    /// violations that are examined for a report.
+    pub(crate) fn few_of_each_key(&self) -> impl FnMut(u32) -> bool {
+        let mut keys = Vec::new();
+        move |step| {
+            let key = self.step(step).key;
+            let is_wanted = keys.len() < CANDIDATES
+                && keys.iter().filter(|known| **known == key).count() < CANDIDATES_OF_KEY;
+            keys.extend(is_wanted.then_some(key));
+            is_wanted
+        }
+    }
+
     /// Returns the name of a key.
     pub(crate) fn name(&self, key: Option<Text>) -> &'l str {
         key.map_or("", |key| self.ledger.words().str(key))
@@ -271,82 +334,14 @@ impl<'l> Registers<'l> {
 }
 
 /// Returns the writer of each of `values`. The first value is the initial one.
-fn writers(calls: &[Call], values: &Numbering) -> Vec<Writer> {
-    let mut writers = vec![Writer { source: Source::None, is_read: false }; values.len()];
-    writers[0].source = Source::Initial;
+fn writers(calls: &[Call], values: &Numbering) -> Vec<Source> {
+    let mut writers = vec![Source::None; values.len()];
+    writers[0] = Source::Initial;
     for (at, call) in (0..).zip(calls) {
         let Some(value) = call.written.and_then(|written| values.find(written)) else { continue };
-        let source = &mut writers[value].source;
+        let source = &mut writers[value];
         let is_first = *source == Source::None;
         *source = if is_first { Source::Of(at) } else { Source::Unclear };
     }
     writers
-}
-
-/// The meaning of a function for a register.
-#[derive(Clone, Copy, PartialEq)]
-enum Role {
-    Read,
-    Write,
-    Delete,
-    Cas,
-    /// A direct read of a replica, which promises to clients do not cover.
-    Aside,
-    Foreign,
-}
-
-impl Role {
-    fn of(f: &Function) -> Role {
-        match f {
-            Function::Read => Role::Read,
-            Function::Write => Role::Write,
-            Function::Delete => Role::Delete,
-            Function::Cas => Role::Cas,
-            Function::ReadReplica => Role::Aside,
-            _ => Role::Foreign,
-        }
-    }
-}
-
-/// An operation on a register that happened or may have happened.
-#[derive(Clone, Copy, Debug)]
-struct Call {
-    entry: u32,
-    /// The value that the operation found.
-    read: Option<Datum>,
-    /// The value that the operation left.
-    written: Option<Datum>,
-    is_certain: bool,
-}
-
-impl Call {
-    /// Converts an entry to a call. `None` if the entry has no consequences; an error if it is no
-    /// operation of a register.
-    fn of(ledger: &Ledger, roles: &[Role], number: u32) -> Result<Option<Call>, String> {
-        let entry = ledger.entry(number);
-        let role = roles[usize::from(entry.f)];
-        if ledger.was_declined(entry) || role == Role::Aside {
-            return Ok(None);
-        }
-        let (read, written) = match role {
-            Role::Read if !entry.is_ok() => return Ok(None),
-            Role::Read => (Some(entry.reply), None),
-            Role::Write => (None, Some(entry.argument)),
-            Role::Delete => (None, Some(Datum::Nil)),
-            Role::Cas => match ledger.words().members(entry.argument) {
-                Some([from, to]) => (Some(*from), Some(*to)),
-                _ => {
-                    return Err(format!(
-                        "line {}: the argument of a cas must be a pair",
-                        entry.invoked + 1
-                    ));
-                }
-            },
-            Role::Foreign | Role::Aside => {
-                let (line, f) = (entry.invoked + 1, ledger.function(entry));
-                return Err(format!("line {line}: {f} is not a register operation"));
-            }
-        };
-        Ok(Some(Call { entry: number, read, written, is_certain: entry.is_ok() }))
-    }
 }

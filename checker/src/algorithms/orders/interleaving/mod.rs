@@ -12,7 +12,7 @@
 //! - Therefore a compare-and-set is taken as soon as it is possible: nothing can come between it
 //!   and the value it found.
 //! - A write that no operation reads is taken as soon as no read needs the value it overwrites.
-//! - A write waits for those that some read shows to be earlier (the overwrites of `causality`).
+//! - A write waits for those that some read shows to be earlier (see `clocks`).
 //!
 //! The remaining choice is which of several writes comes first. The one that was invoked first is
 //! tried first. For each failed attempt, the positions are remembered, because the same positions
@@ -22,9 +22,11 @@
 //! "Verifying PRAM Consistency over Read/Write Traces of Data Replicas", 2016, for the benefit of
 //! unique values.
 
+mod clocks;
+pub(crate) mod writers;
+
 use std::collections::HashSet;
 
-use crate::algorithms::orders::causality::met;
 use crate::algorithms::orders::graph::Graph;
 use crate::algorithms::orders::registers::{Registers, Source};
 use crate::algorithms::orders::sorting::causal_order;
@@ -47,15 +49,10 @@ const NOTHING: u32 = u32::MAX;
 /// source.
 pub(crate) fn search(registers: &Registers<'_>, budget: &Budget, meter: &mut Meter) -> Found {
     let Ok(order) = causal_order(registers) else { return Found::None };
-    let met = match met(registers, &order, budget) {
-        Ok(met) => met,
-        Err(halted) => return Found::Spent(halted.to_string()),
+    let edges = match clocks::overwrites(registers, &order, budget) {
+        Ok(edges) => edges,
+        Err(spent) => return Found::Spent(spent.to_string()),
     };
-    if !met.initial.is_empty() {
-        return Found::None;
-    }
-    let edges: Vec<(u32, u32)> =
-        met.overwrites.iter().map(|overwrite| (overwrite.lost, overwrite.kept)).collect();
     let mut board = Board::of(registers, Graph::of(registers.steps.len(), &edges));
     board.run(budget, meter)
 }

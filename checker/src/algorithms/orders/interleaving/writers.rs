@@ -7,7 +7,7 @@
 //! A clock covers a prefix of each session, so the last covered write is found by its rank.
 //! Consecutive look-ups are mostly close together, so each search starts where the last one ended.
 
-use crate::algorithms::orders::registers::{Registers, Step};
+use crate::algorithms::orders::registers::Registers;
 
 /// The writes of every key, by session and rank.
 pub(crate) struct Writers {
@@ -37,14 +37,9 @@ const NEAR: usize = 8;
 impl Writers {
     /// Collects the writes of `registers`.
     pub(crate) fn of(registers: &Registers<'_>) -> Writers {
-        Writers::among(registers, |step| step.writes)
-    }
-
-    /// Collects the steps of `registers` for which `counts` holds, instead of writes.
-    pub(crate) fn among(registers: &Registers<'_>, counts: impl Fn(&Step) -> bool) -> Writers {
         let keys = registers.keys.len();
         let mut next = vec![0_u32; keys + 1];
-        for step in registers.steps.iter().filter(|step| counts(step)) {
+        for step in registers.steps.iter().filter(|step| step.writes) {
             next[step.key as usize + 1] += 1;
         }
         for key in 0..keys {
@@ -56,7 +51,7 @@ impl Writers {
         let begins = next.clone();
         for number in registers.sessions.iter().flatten().copied() {
             let step = registers.step(number);
-            if counts(step) {
+            if step.writes {
                 let at = &mut next[step.key as usize];
                 ranks[*at as usize] = step.rank;
                 steps[*at as usize] = number;
@@ -81,14 +76,6 @@ impl Writers {
 
     fn range(&self, key: u32) -> std::ops::Range<usize> {
         self.starts[key as usize] as usize..self.starts[key as usize + 1] as usize
-    }
-
-    /// Returns a write of `key` that `past` covers, if there is one: the first of the first session
-    /// that has any.
-    pub(crate) fn first(&self, key: u32, past: &[u32]) -> Option<u32> {
-        let covers = |slot: &&Slot| self.ranks[slot.from as usize] <= past[slot.session as usize];
-        let slot = self.slots[self.range(key)].iter().find(covers)?;
-        Some(self.steps[slot.from as usize])
     }
 
     /// Calls `say` for each session with its last write of `key` that `past` covers and `known`
