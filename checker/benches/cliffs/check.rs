@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use checker::{Finding, History, Options, Property, Terms, Value, Verdict};
+use checker::{Finding, History, Options, Property, CheckSettings, Value, Verdict};
 
 use crate::report::Cost;
 
@@ -35,7 +35,7 @@ pub(crate) fn run(check: &str, file: &Path) {
         let (seconds, megabytes) = (cpu_seconds(), peak_megabytes() - baseline);
         println!("{}", serde_json::json!(Cost { verdict, reason, seconds, megabytes }));
     };
-    let mut terms = Terms::default();
+    let mut terms = CheckSettings::default();
     terms.budget.stop = Some(stop.clone());
     std::thread::spawn(move || {
         while cpu_seconds() < 2.0 * TIME_BUDGET {

@@ -3,6 +3,8 @@
 //! Final reads show that a store may lag, so a weaker property decides the verdict. The stronger ones
 //! are still checked and reported.
 
+use hashbrown::HashSet;
+
 use super::counter::InferredCounter;
 use super::objects::{has_fencing_tokens, infer_properties};
 use super::queue::InferredQueue;
@@ -24,10 +26,13 @@ use crate::properties::terms::CheckSettings;
 
 /// The configurations for each operation that a search may visit before `counter` decides instead.
 const COUNTER_EFFORT: usize = 50;
-/// The configurations for each operation that the search of an optional property may visit.
-const OPTIONAL_EFFORT: usize = 10;
-/// A shorter key gets the budget of this many operations.
-const BUDGETED_OPERATIONS_MIN: usize = 2_000;
+/// The configurations that it may visit on a short key.
+const COUNTER_BUDGET_MIN: usize = 100_000;
+/// The configurations for each operation that the search of an optional property may visit. They
+/// cost about as much as reading the operation and checking the required property.
+const OPTIONAL_EFFORT: usize = 4;
+/// The configurations that it may visit in a short history, divided among the keys.
+const OPTIONAL_BUDGET_MIN: usize = 20_000;
 /// The most operations for which an optional property with a superlinear cost is checked.
 const COSTLY_OPERATIONS_MAX: usize = 2_000;
 
@@ -56,9 +61,9 @@ pub(super) fn for_keyspace(
     let keys = history.ledger().by_key(keyspace);
     let lengths = keys.iter().map(|key| key.entries.len());
     let operations = lengths.clone().sum();
-    let longest_key = lengths.fold(0, usize::max);
+    let (longest_key, key_count) = (lengths.fold(0, usize::max), keys.len());
     let hints = ModelHints::of(history.ledger(), keys.into_iter().flat_map(|key| key.entries));
-    Selector { keyspace, history, hints, operations, longest_key, terms }.checkers()
+    Selector { keyspace, history, hints, operations, longest_key, key_count, terms }.checkers()
 }
 
 struct Selector<'a> {
@@ -67,6 +72,7 @@ struct Selector<'a> {
     hints: ModelHints<'a>,
     operations: usize,
     longest_key: usize,
+    key_count: usize,
     terms: &'a CheckSettings,
 }
 
@@ -151,13 +157,14 @@ impl Selector<'_> {
     }
 
     fn for_counter(&self) -> Box<dyn Checker> {
-        let sums = self.optional(Property::Counter);
+        let sums = self.optional(Property::Counter).implied_by(Some(Property::Linearizability));
         if self.hints.has_final_reads() {
             let stronger =
                 vec![sums.stronger(), self.optional(Property::Linearizability).stronger()];
             return survey(self.required(Property::Eventual), stronger);
         }
-        let search = self.build(Property::Linearizability, &self.bounded(COUNTER_EFFORT));
+        let terms = self.bounded(COUNTER_EFFORT, COUNTER_BUDGET_MIN);
+        let search = self.build(Property::Linearizability, &terms);
         survey(Box::new(InferredCounter { keyspace: self.keyspace.clone(), search }), vec![sums])
     }
 
@@ -178,9 +185,20 @@ impl Selector<'_> {
         } else {
             self.optional(Property::AtLeastOnce)
         };
-        let optional =
-            vec![self.optional(Property::AtMostOnce), self.optional(Property::Fifo), other];
-        survey(required, optional)
+        // A drained queue is linearized without order, and both properties need unique values.
+        let stronger =
+            (!is_drained && self.has_unique_enqueues()).then_some(Property::Linearizability);
+        let [once, fifo] =
+            [Property::AtMostOnce, Property::Fifo].map(|it| self.optional(it).implied_by(stronger));
+        survey(required, vec![once, fifo, other])
+    }
+
+    fn has_unique_enqueues(&self) -> bool {
+        let (ledger, mut values) = (self.history.ledger(), HashSet::new());
+        let mut enqueues = ledger.entries().iter().filter(|entry| {
+            *ledger.function(entry) == Function::Enqueue && self.keyspace.covers(ledger.key(entry))
+        });
+        enqueues.all(|entry| values.insert((entry.key, entry.argument)))
     }
 
     fn for_grow_only_set(&self) -> Box<dyn Checker> {
@@ -213,8 +231,15 @@ impl Selector<'_> {
     }
 
     fn optional(&self, property: Property) -> Optional {
-        let checker = Some(self.build(property, &self.bounded(OPTIONAL_EFFORT)));
-        Optional { property, checker, strength: Strength::Independent, forbidden: &[] }
+        let terms = self.bounded(OPTIONAL_EFFORT, OPTIONAL_BUDGET_MIN / self.key_count.max(1));
+        let checker = Some(self.build(property, &terms));
+        Optional {
+            property,
+            checker,
+            strength: Strength::Independent,
+            implied_by: None,
+            forbidden: &[],
+        }
     }
 
     fn costly(&self, property: Property) -> Optional {
@@ -223,10 +248,10 @@ impl Selector<'_> {
         optional
     }
 
-    /// Returns the options with a budget in proportion to the history.
-    fn bounded(&self, effort: usize) -> CheckSettings {
+    /// Returns the options with a budget for each key that is in proportion to the longest.
+    fn bounded(&self, effort: usize, minimum: usize) -> CheckSettings {
         let mut terms = self.terms.clone();
-        let limit = effort * self.longest_key.max(BUDGETED_OPERATIONS_MIN);
+        let limit = minimum.max(effort * self.longest_key);
         terms.budget.configurations = limit.min(terms.budget.configurations);
         terms
     }

@@ -1,5 +1,7 @@
 //! Checks the property that decides the verdict, and reports which others of the datatype hold.
 
+use std::cell::LazyCell;
+
 use crate::AnomalyKind;
 use crate::finding::{Checker, Finding, Needs, Verdict};
 use crate::history::History;
@@ -11,6 +13,8 @@ pub(super) struct Optional {
     /// `None` if the history is too long to check it without being asked.
     pub(super) checker: Option<Box<dyn Checker>>,
     pub(super) strength: Strength,
+    /// The property of the same survey that settles it by holding.
+    pub(super) implied_by: Option<Property>,
     /// Those of its anomalies that no correct implementation of the datatype shows.
     pub(super) forbidden: &'static [AnomalyKind],
 }
@@ -32,6 +36,10 @@ impl Optional {
 
     pub(super) fn weaker(self) -> Optional {
         Optional { strength: Strength::Weaker, ..self }
+    }
+
+    pub(super) fn implied_by(self, stronger: Option<Property>) -> Optional {
+        Optional { implied_by: stronger, ..self }
     }
 
     pub(super) fn forbidding(self, forbidden: &'static [AnomalyKind]) -> Optional {
@@ -61,23 +69,39 @@ impl Checker for Survey {
     fn check(&self, history: &History) -> Finding {
         let mut finding = self.required.check(history);
         let is_violated = finding.verdict() == Verdict::Invalid;
+        let checks = self.optional.iter().map(|optional| {
+            (optional, LazyCell::new(|| optional.checker.as_ref().map(|it| it.check(history))))
+        });
+        let checks: Vec<_> = checks.collect();
+        let satisfied = |property: Property| {
+            let stronger = if property.name() == finding.checker {
+                Some(&finding)
+            } else {
+                let check = checks.iter().find(|(optional, _)| optional.property == property);
+                check.and_then(|(_, other)| other.as_ref())
+            };
+            stronger.filter(|it| it.verdict() == Verdict::Valid)
+        };
         let mut results = Vec::new();
-        for Optional { property, checker, strength, forbidden } in &self.optional {
+        for (Optional { property, strength, implied_by, forbidden, .. }, other) in &checks {
             if *strength == Strength::Weaker && !is_violated || property.name() == finding.checker {
                 continue;
             }
-            let Some(other) = checker.as_ref().map(|it| it.check(history)) else {
+            let (verdict, anomaly) = if let Some(stronger) = implied_by.and_then(satisfied) {
+                (stronger.verdict(), None)
+            } else if let Some(other) = &**other {
+                if !is_violated && other.anomalies.iter().any(|it| forbidden.contains(&it.kind)) {
+                    return other.clone();
+                }
+                (other.verdict(), other.anomalies.first())
+            } else {
                 results.push((Verdict::Unknown, property.to_string()));
                 continue;
             };
-            if !is_violated && other.anomalies.iter().any(|it| forbidden.contains(&it.kind)) {
-                return other;
+            if *strength != Strength::Stronger || verdict >= finding.verdict() {
+                let anomaly = anomaly.map_or_default(|it| format!(" ({})", it.name));
+                results.push((verdict, format!("{property}{anomaly}")));
             }
-            if *strength == Strength::Stronger && other.verdict() < finding.verdict() {
-                continue;
-            }
-            let anomaly = other.anomalies.first().map(|it| format!(" ({})", it.name));
-            results.push((other.verdict(), format!("{property}{}", anomaly.unwrap_or_default())));
         }
         let violated = if is_violated { "also violated" } else { "violated but not required" };
         for (verdict, label) in [

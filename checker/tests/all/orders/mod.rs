@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use checker::certificate::{Claim, verify};
 use checker::{
     Budget, Causal, Checker, History, Linearizability, Property, Sequential, SessionGuarantee,
-    Sessions, Terms, Verdict, canonical,
+    Sessions, CheckSettings, Verdict, canonical,
 };
 use rand::RngExt;
 use test_size::scaled;
@@ -63,7 +63,7 @@ fn assert_certified(history: &History, deeds: &[Deed], verdicts: [Verdict; 4], s
     let order = deeds.iter().map(|deed| sessions.get_mut(&deed.session).unwrap().pop().unwrap());
     let claim = Claim::Valid { order: order.collect() };
     for (property, verdict) in PROPERTIES.into_iter().zip(verdicts) {
-        let mut certificate = property.certificate(history, &Terms::default()).unwrap();
+        let mut certificate = property.certificate(history, &CheckSettings::default()).unwrap();
         assert_eq!(verify(history, &certificate), Ok(verdict), "{property}, seed {seed}");
         if property != Property::Sequential {
             certificate.keys[0].claim = claim.clone();
@@ -195,7 +195,7 @@ fn repeated_values_are_valid_only_if_some_choice_of_sources_is() {
             assert!(is_open || found == verdict(holds), "seed {seed}: {found} {drawn:#?}");
         }
         for (property, found) in PROPERTIES.into_iter().zip(found) {
-            let certificate = property.certificate(&history, &Terms::default()).unwrap();
+            let certificate = property.certificate(&history, &CheckSettings::default()).unwrap();
             let proven = verify(&history, &certificate).unwrap();
             let is_open = proven == Verdict::Unknown && !is_linearizable;
             assert!(is_open || proven == found, "seed {seed}: {certificate:#?} {drawn:#?}");
@@ -257,7 +257,7 @@ fn a_long_counterexample_of_many_processes_is_certified() {
     drawn.push(deed(299, 0, Act::Read(1)));
     let history = history_of(&drawn);
     for property in PROPERTIES {
-        let certificate = property.certificate(&history, &Terms::default()).unwrap();
+        let certificate = property.certificate(&history, &CheckSettings::default()).unwrap();
         assert_eq!(verify(&history, &certificate), Ok(Verdict::Invalid), "{property}");
     }
 }
