@@ -7,6 +7,8 @@ mod causal;
 #[cfg(test)]
 mod certificates;
 #[cfg(test)]
+mod collections;
+#[cfg(test)]
 mod conflicts;
 #[cfg(test)]
 mod corpus;

@@ -131,7 +131,7 @@ fn shortest_failing_prefix<M: Model>(
 
 /// Returns the history up to `line`. Updates that had not returned by then become ones that may
 /// never have happened; reads are left out.
-fn up_to<M: Model>(
+pub(super) fn up_to<M: Model>(
     model: &M,
     intervals: &[Interval<M::Call>],
     line: u32,

@@ -3,6 +3,8 @@
 pub(crate) mod custom;
 pub(crate) mod explanation;
 pub(crate) mod fifo;
+pub(crate) mod grow_only;
+pub(crate) mod guided;
 pub mod model;
 pub(crate) mod naming;
 pub(crate) mod origin;

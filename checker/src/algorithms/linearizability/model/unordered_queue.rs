@@ -54,6 +54,24 @@ impl From<queue::Call> for Call {
     }
 }
 
+/// Returns `intervals` with dequeues in place of drains. A drain without an answer becomes as many
+/// dequeues without an answer as there are enqueues.
+pub(crate) fn without_drains(intervals: &[Interval<Call>]) -> Vec<Interval<queue::Call>> {
+    let mut enqueues = intervals.iter().filter(|it| matches!(it.call, Call::Enqueue(_))).count();
+    let dequeues = intervals.iter().flat_map(|&Interval { call, entry, invoked, returned }| {
+        let (call, copies) = match call {
+            Call::Enqueue(value) => (queue::Call::Enqueue(value), 1),
+            Call::Dequeue(value) => (queue::Call::Dequeue(value), 1),
+            Call::Empty => (queue::Call::Empty, 1),
+            Call::Take => (queue::Call::Take, 1),
+            Call::Leak => (queue::Call::Take, std::mem::take(&mut enqueues)),
+            Call::Drained => (queue::Call::Empty, 0),
+        };
+        std::iter::repeat_n(Interval { call, entry, invoked, returned }, copies)
+    });
+    dequeues.collect()
+}
+
 /// The content of an unordered queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Held {

@@ -3,6 +3,8 @@
 //! If no amount was negative, a few of the adds before a read prove that it is too low: the largest
 //! ones, until their sum exceeds what the read returned.
 
+use hashbrown::HashSet;
+
 use crate::AnomalyKind;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::finding::Anomaly;
@@ -155,8 +157,7 @@ fn fewest_below<'l>(
         total += i128::from(amount(member));
         more
     });
-    let mut lines: Vec<u32> = needed.map(|(_, add)| add.invoked).collect();
-    lines.push(read.invoked);
+    let lines: HashSet<u32> = needed.map(|(_, add)| add.invoked).chain([read.invoked]).collect();
     let is_needed = |(_, interval): &&Member| lines.contains(&interval.invoked);
     let members: Vec<Member> = witness.members.iter().filter(is_needed).cloned().collect();
     let fewer = members.len() < witness.members.len();

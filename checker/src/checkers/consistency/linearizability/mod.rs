@@ -3,7 +3,7 @@
 //!
 //! A history is linearizable exactly if its part on each key is, so keys are checked separately and
 //! in parallel. A register with unique values is decided by its [`zones`](crate::zones), without a
-//! search, and so is a FIFO queue with unique values, by `linearizability::fifo`.
+//! search. Queues, sets and counters have algorithms of their own: see `collections`.
 //!
 //! Any other key passes three checks in this order: every value shown has an origin; no
 //! register shows a value that had certainly been replaced; and the search finds a valid order. If
@@ -13,6 +13,7 @@
 //! Source: Herlihy and Wing, "Linearizability", 1990, §3.2 (locality); Horn and Kroening, "Faster
 //! linearizability checking via P-compositionality", 2015.
 
+mod collections;
 mod ids;
 mod key;
 mod way;
@@ -30,8 +31,8 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Ledger, OfKey};
 use crate::model::{
-    Counter, FailedCas, Foreign, KeyValue, Lock, ModelHints, ModelName, Register, Set, Taken, Text,
-    UnorderedQueue, lacks_values,
+    Counter, FailedCas, Foreign, KeyValue, Lock, ModelHints, ModelName, Register, Taken, Text,
+    lacks_values,
 };
 use crate::search::Budget;
 use crate::verdict::tally::Tally;
@@ -131,8 +132,8 @@ impl Linearizability {
         let key = Key { ledger, entries, budget: &self.budget, wants_order };
         let model = match taken {
             Taken::For(model) => model,
-            Taken::Queue => return key.judge_queue(),
-            Taken::DrainedQueue => return key.judge_drained_queue(),
+            Taken::Queue => return key.check_queue(),
+            Taken::DrainedQueue => return key.check_drained_queue(),
             Taken::Siblings => return key.judge(&Register::default()),
             Taken::Foreign(foreign) => {
                 return Ruling::open(foreign.undecided());
@@ -148,7 +149,7 @@ impl Linearizability {
                 Some(model) => key.judge(&model),
                 None => key.judge(&Text),
             },
-            ModelName::Set => key.judge(&Set::of(ledger, entries)),
+            ModelName::Set => key.check_set(),
             ModelName::Counter | ModelName::GrowOnlyCounter => {
                 let first = entries.first().and_then(|number| ledger.entry(*number).key);
                 let only_grows = model == ModelName::GrowOnlyCounter;
@@ -164,8 +165,8 @@ impl Linearizability {
                 };
                 key.check_counter(Counter { only_grows, initial })
             }
-            ModelName::FifoQueue => key.judge_fifo_queue(),
-            ModelName::UnorderedQueue => key.judge_as(UnorderedQueue::of(ledger, entries)),
+            ModelName::FifoQueue => key.check_fifo_queue(),
+            ModelName::UnorderedQueue => key.check_unordered_queue(),
             ModelName::UniqueIds => key.judge_ids(),
             ModelName::Lock => key.judge(&Lock::of_holders(ledger, entries)),
             ModelName::Mutex => key.judge(&Lock::of_anyone()),

@@ -36,6 +36,13 @@ impl Sums {
     }
 
     pub(super) fn include(&mut self, amount: i128) {
+        // Small amounts soon leave no gaps, and then only widen the one range.
+        if let [range] = &mut self.ranges[..]
+            && amount.abs() <= range.high - range.low + 1
+        {
+            *range = Bounds { low: range.low + amount.min(0), high: range.high + amount.max(0) };
+            return;
+        }
         let shifted: Vec<_> = self.ranges.iter().map(|range| range.shifted_by(amount)).collect();
         self.ranges.extend(shifted);
         self.ranges.sort_by_key(|range| range.low);

@@ -3,9 +3,9 @@
 use std::cell::Cell;
 
 use super::parse::{Counter, Read, Totals};
-use super::sums::Bounds;
 use super::window::for_each_read;
 use crate::AnomalyKind;
+use crate::algorithms::linearizability::guided::{Decision, FetchAndAdd, Refutation, decide};
 use crate::checkers::objects::values::{operation, show};
 use crate::checkers::objects::{Decided, Report};
 use crate::event::Function;
@@ -14,7 +14,7 @@ use crate::gaps::reason::Reason;
 use crate::histories::prose::LabelledOperations;
 use crate::histories::results::returns_number;
 use crate::ledger::{Entry, Ledger};
-use crate::search::{Automaton, Budget, Found, Interval, Meter, Stuck, metered};
+use crate::search::{Budget, Interval, Meter};
 
 /// The most results that a counterexample of the search shows.
 const RESULTS_SHOWN: usize = 4;
@@ -124,40 +124,6 @@ fn adds_do_not_overlap(
     }
 }
 
-/// A counter whose operations read and add in one step.
-struct FetchAndAdd;
-
-#[derive(Clone, PartialEq, Eq, Hash)]
-struct Call {
-    found: Option<Bounds>,
-    amount: i128,
-}
-
-impl Automaton for FetchAndAdd {
-    type Call = Call;
-    type State = i128;
-
-    fn init(&self) -> i128 {
-        0
-    }
-
-    fn step(&self, sum: &i128, call: &Call) -> Option<i128> {
-        call.found.is_none_or(|found| found.contains(*sum)).then_some(sum + call.amount)
-    }
-
-    fn weight(&self, _: &i128) -> usize {
-        0
-    }
-
-    fn is_read(&self, call: &Call) -> bool {
-        call.amount == 0
-    }
-
-    fn is_total(&self, call: &Call) -> bool {
-        call.found.is_none()
-    }
-}
-
 /// Searches for a linearization that explains the totals too, and returns the anomaly if none exists.
 pub(crate) fn linearize(
     ledger: &Ledger,
@@ -166,27 +132,23 @@ pub(crate) fn linearize(
 ) -> Decided<Option<Anomaly>> {
     let accepted = Cell::new(None);
     let counter = interpret(ledger, entries, &|counter| {
-        let found = search(counter, budget);
-        let may_hold = !matches!(found, Found::None(_));
-        accepted.set(may_hold.then_some(found));
+        let unexplained = search(counter, budget);
+        let may_hold = !matches!(unexplained, Ok(Some(_)));
+        accepted.set(may_hold.then_some(unexplained));
         may_hold
     })?;
-    match accepted.take().unwrap_or_else(|| search(&counter, budget)) {
-        Found::Order => Ok(None),
-        Found::Spent(spent, _) => Err(spent
-            .reason()
-            .because(format!("the search gave up {spent}; -p counter needs none"))),
-        Found::None(stuck) => Ok(Some(explain(ledger, &counter, &stuck))),
-    }
+    let unexplained = accepted.take().unwrap_or_else(|| search(&counter, budget))?;
+    Ok(unexplained.map(|lines| explain(ledger, &counter, &lines)))
 }
 
-fn search(counter: &Counter<'_>, budget: &Budget) -> Found<i128> {
-    let reads = counter
-        .reads
-        .iter()
-        .map(|read| (read.entry, Call { found: Some(read.sum), amount: read.own_amount }));
-    let adds = counter.adds.iter().filter(|add| add.amount != 0);
-    let adds = adds.map(|add| (add.entry, Call { found: None, amount: add.amount }));
+/// Returns `None` if there is a linearization, and else the invocation lines of the results at which
+/// the longest orders fail.
+fn search(counter: &Counter<'_>, budget: &Budget) -> Decided<Option<Vec<u32>>> {
+    let reads = counter.reads.iter().map(|Read { entry, sum, own_amount }| {
+        (*entry, FetchAndAdd { found: Some((sum.low, sum.high)), amount: *own_amount })
+    });
+    let adds =
+        counter.adds.iter().map(|add| (add.entry, FetchAndAdd { found: None, amount: add.amount }));
     let intervals = (0..).zip(reads.chain(adds)).map(|(number, (entry, call))| Interval {
         call,
         entry: number,
@@ -197,22 +159,31 @@ fn search(counter: &Counter<'_>, budget: &Budget) -> Found<i128> {
     let mut intervals: Vec<_> = intervals.collect();
     intervals.sort_by_key(|interval| interval.invoked);
     intervals.dedup_by_key(|interval| interval.invoked);
-    metered(&FetchAndAdd, &intervals, budget, &mut Meter::default())
+    match decide(&intervals, budget, &mut Meter::default()).expect("every counter has a planner") {
+        Decision::Order(_) => Ok(None),
+        Decision::Refuted(Refutation { suspects, .. }) => {
+            Ok(Some(suspects.iter().map(|index| intervals[*index as usize].invoked).collect()))
+        }
+        Decision::Spent(spent, _) => Err(spent
+            .reason()
+            .because(format!("the search gave up {spent}; -p counter needs none"))),
+    }
 }
 
-fn explain(ledger: &Ledger, counter: &Counter<'_>, stuck: &Stuck<i128>) -> Anomaly {
+/// Shows the results that were invoked at the first `lines`, and those nearest to the first.
+fn explain(ledger: &Ledger, counter: &Counter<'_>, lines: &[u32]) -> Anomaly {
+    let lines = &lines[..lines.len().min(RESULTS_SHOWN)];
     let mut results: Vec<_> = counter.reads.iter().map(|read| read.entry).collect();
-    results.retain(|entry| entry.invoked < stuck.line);
-    results.sort_by_key(|entry| entry.completed.abs_diff(stuck.line));
+    results
+        .sort_by_key(|entry| (!lines.contains(&entry.invoked), entry.invoked.abs_diff(lines[0])));
     let nearest: Vec<_> =
         results.iter().take(RESULTS_SHOWN).map(|it| operation(ledger, it)).collect();
     let labelled = LabelledOperations::new(&nearest);
     let because = format!(
         "{} Then some order of all operations must explain every total that was returned. However \
-         none gets past {}, and one of the longest leaves the counter at {}: a contradiction.",
+         none does, and one of the longest fails at {}: a contradiction.",
         labelled.introduction(),
         labelled.label(&nearest[0]),
-        counter.show(stuck.state),
     );
     let key = nearest[0].key.clone();
     Anomaly::new(AnomalyKind::NotLinearizable, key, labelled.witness(), because)
