@@ -73,6 +73,11 @@ pub struct Certificate {
     /// The total and the accounts that a claim about a bank assumes.
     #[serde(default, skip_serializing_if = "BankSetup::is_unknown")]
     pub bank: BankSetup,
+    /// For a valid claim about transactions, the writes that reads of repeated values saw: the line of the
+    /// reader, the position of its step from zero, and the line of the writer unless the value is the initial
+    /// one. Any other such read saw the latest write of its value in the order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<(usize, u16, Option<usize>)>,
 }
 
 impl Certificate {

@@ -118,7 +118,9 @@ fn of_all(history: &History, certificate: &Certificate) -> Result<Verdict, Strin
             Property::Causal | Property::Sessions => {
                 Store::of(ledger, &all, initial).keeps(property, &named_entries(&all, order)?)
             }
-            Property::Isolation(level) => transactions::keep(history, initial, level, order),
+            Property::Isolation(level) => {
+                transactions::keep(history, initial, level, order, &certificate.sources)
+            }
             Property::Bank | Property::ConstantSum => {
                 balances::agree(&every(), &certificate.bank, may_overdraw)
             }

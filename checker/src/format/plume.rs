@@ -79,7 +79,10 @@ impl Reader {
             return Err("a history must have fewer than 2^29 steps");
         }
         let mut txn = self.transactions.len() as u32;
-        if id != ABORTED {
+        let last = self.transactions.last().filter(|it| (it.session, it.id) == (session, id));
+        if last.is_some() && id != ABORTED {
+            txn -= 1;
+        } else if id != ABORTED {
             let latest = self.latest.entry(session).or_insert((id, txn));
             self.may_repeat_ids |= id < latest.0;
             if latest.0 != id {

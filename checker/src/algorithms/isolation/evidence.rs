@@ -7,18 +7,21 @@
 //!
 //! Source: Adya, "Weak Consistency", 1999, §3.1.4 (the direct serialization graph).
 
+use std::cell::Cell;
 use std::sync::OnceLock;
 
 use rayon::prelude::*;
 use smallvec::SmallVec;
 
+use super::ambiguity::{Ambiguity, AmbiguousList, AmbiguousRegister};
 use super::graph::{Edge, Fan, Graph, Link};
 use super::misread::Misread;
 use super::reads_from::{KeyReads, ReadsFrom};
 use super::table::{Access, Table, Txn};
-use super::versions::{Succession, Versions};
+use super::versions::{Succession, Version, Versions};
 use crate::finding::DependencyKind;
 use crate::gaps::reason::Undecided;
+use crate::ledger::Datum;
 use crate::level::{ClientOrder, Isolation};
 
 /// How many keys one thread takes at a time.
@@ -28,9 +31,27 @@ const KEYS_AT_A_TIME: usize = 256;
 #[derive(Clone, Debug)]
 pub(super) struct UnorderedWrite {
     pub(super) writer: Txn,
+    pub(super) value: Datum,
     pub(super) readers: SmallVec<Txn, 4>,
     /// A reader that also writes the key.
     pub(super) updater: Option<Txn>,
+}
+
+impl UnorderedWrite {
+    fn of(version: &Version) -> UnorderedWrite {
+        let Version { value, updater, .. } = *version;
+        let writer = version.writer.expect("the initial version comes first");
+        UnorderedWrite { writer, value, readers: version.readers.clone(), updater }
+    }
+
+    /// Returns the readers that must precede the next write of the key under `isolation`.
+    pub(super) fn readers_under(&self, isolation: Isolation) -> &[Txn] {
+        if isolation == Isolation::CursorStability {
+            self.updater.as_slice()
+        } else {
+            &self.readers
+        }
+    }
 }
 
 /// What the keys of a table reveal.
@@ -38,15 +59,21 @@ pub(super) struct Evidence {
     pub(super) graph: Graph,
     /// Anomalies, each with the index of its key.
     pub(super) misreads: Vec<(usize, Misread)>,
-    /// For each key with several writes in an unknown order, these writes.
-    pub(super) unordered: Vec<Vec<UnorderedWrite>>,
+    /// For each key with several writes in an unknown order, its index and these writes.
+    pub(super) unordered: Vec<(usize, Vec<UnorderedWrite>)>,
     /// Keys that cannot be called valid, by index, with the reason.
     pub(super) doubts: Vec<(usize, Undecided)>,
     /// For each key with reads that several writes could explain, its index and these reads.
-    pub(super) ambiguous: Vec<(usize, Vec<Access>)>,
+    pub(super) omitted: Vec<(usize, Vec<Access>)>,
+    /// What those reads leave to choose.
+    pub(super) ambiguity: Ambiguity,
+    /// Whether a read of a list with repeated elements may show some that were rolled back.
+    pub(super) has_dirty_list: bool,
     reads_from: OnceLock<ReadsFrom>,
     /// The times that the first search estimated for the transactions.
     pub(super) clock: OnceLock<Vec<u32>>,
+    /// The steps of all searches so far.
+    pub(super) search_steps: Cell<usize>,
 }
 
 /// What some keys reveal.
@@ -56,9 +83,12 @@ struct Part {
     fans: Vec<Fan>,
     reads: Vec<KeyReads>,
     misreads: Vec<(usize, Misread)>,
-    unordered: Vec<Vec<UnorderedWrite>>,
+    unordered: Vec<(usize, Vec<UnorderedWrite>)>,
     doubts: Vec<(usize, Undecided)>,
-    ambiguous: Vec<(usize, Vec<Access>)>,
+    omitted: Vec<(usize, Vec<Access>)>,
+    registers: Vec<(usize, AmbiguousRegister)>,
+    lists: Vec<(usize, AmbiguousList)>,
+    has_dirty_list: bool,
 }
 
 impl Evidence {
@@ -83,20 +113,28 @@ impl Evidence {
             all.misreads.extend(part.misreads);
             all.unordered.extend(part.unordered);
             all.doubts.extend(part.doubts);
-            all.ambiguous.extend(part.ambiguous);
+            all.omitted.extend(part.omitted);
+            all.registers.extend(part.registers);
+            all.lists.extend(part.lists);
+            all.has_dirty_list |= part.has_dirty_list;
         }
-        let Part { fans, reads, misreads, unordered, doubts, ambiguous, .. } = all;
+        let Part { fans, reads, misreads, unordered, doubts, omitted, .. } = all;
         let graph = Graph::of(table, links, &fans);
-        // Ambiguous reads are yet to be removed from the table.
-        let has_reads = needs_reads && ambiguous.is_empty();
         Evidence {
             graph,
             misreads,
             unordered,
             doubts,
-            ambiguous,
-            reads_from: if has_reads { ReadsFrom::of_keys(reads).into() } else { OnceLock::new() },
+            omitted,
+            ambiguity: Ambiguity::of(all.registers, all.lists),
+            has_dirty_list: all.has_dirty_list,
+            reads_from: if needs_reads {
+                ReadsFrom::of_keys(table, reads).into()
+            } else {
+                OnceLock::new()
+            },
             clock: OnceLock::new(),
+            search_steps: Cell::new(0),
         }
     }
 
@@ -125,12 +163,20 @@ impl Part {
             self.add_successions(&versions, successions);
         }
         if versions.unordered.len() > 1 {
-            self.unordered.push(rivals(&versions));
+            let writes = versions.unordered.iter().map(|it| UnorderedWrite::of(&versions.all[*it]));
+            self.unordered.push((key, writes.collect()));
         }
+        if let Some(register) = versions.register {
+            let ((repeated, reads), initial) = (*register, versions.all[0].value);
+            let writes = versions.all[1..].iter().map(UnorderedWrite::of).collect();
+            self.registers.push((key, AmbiguousRegister { initial, repeated, writes, reads }));
+        }
+        self.lists.extend(versions.list.map(|list| (key, *list)));
+        self.has_dirty_list |= versions.may_be_dirty;
         self.misreads.extend(versions.misreads.into_iter().map(|misread| (key, misread)));
         self.doubts.extend(versions.doubt.map(|doubt| (key, doubt)));
-        if !versions.ambiguous.is_empty() {
-            self.ambiguous.push((key, versions.ambiguous));
+        if !versions.omitted.is_empty() {
+            self.omitted.push((key, versions.omitted));
         }
     }
 
@@ -190,13 +236,4 @@ impl Part {
             self.links.push(Link { to, edge });
         }
     }
-}
-
-fn rivals(versions: &Versions) -> Vec<UnorderedWrite> {
-    let rival = |index: &usize| {
-        let version = &versions.all[*index];
-        let writer = version.writer.expect("the initial version comes first");
-        UnorderedWrite { writer, readers: version.readers.clone(), updater: version.updater }
-    };
-    versions.unordered.iter().map(rival).collect()
 }

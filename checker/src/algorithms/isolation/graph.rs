@@ -173,6 +173,12 @@ impl Graph {
         &self.edges[self.starts[node as usize]..self.starts[node as usize + 1]]
     }
 
+    /// Returns the transactions whose acknowledgements directly precede `junction` in real time.
+    pub(super) fn acknowledged_before(&self, junction: Node) -> impl Iterator<Item = Txn> {
+        let edges = self.edges_to(junction).iter().filter(|it| it.kind == DependencyKind::RealTime);
+        edges.map(|edge| edge.from).filter(|from| self.is_transaction(*from))
+    }
+
     /// Returns the part of the graph that `level` respects.
     pub(super) fn view(&self, level: Level) -> View<'_> {
         View { graph: self, level, has_fresh_writers: false }

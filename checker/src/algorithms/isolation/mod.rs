@@ -16,6 +16,7 @@
 //! topological order and repair reads that miss a write. This avoids vector clocks, which would grow with every
 //! crashed process.
 
+mod ambiguity;
 pub(crate) mod amount;
 pub(crate) mod bank_setup;
 mod cycle;
@@ -42,7 +43,7 @@ use self::effort::Effort;
 use self::evidence::Evidence;
 use self::misread::MisreadKind;
 use self::refutation::Refutation;
-use self::schedule::Schedule;
+use self::schedule::{Execution, Schedule};
 use self::table::Txn;
 pub(crate) use self::table::{Access, Key, Table, Unwritten};
 use self::violation::Violation;
@@ -55,6 +56,9 @@ use crate::search::Budget;
 /// How many anomalies of one name are explained.
 const EXPLAINED_OF_A_NAME: usize = 3;
 
+/// The line of a reader, its step, and the line of the writer unless the read saw the initial value.
+pub(crate) type ReadSource = (usize, u16, Option<usize>);
+
 /// The verdicts on some transactions, with the anomalies behind them.
 pub(crate) struct Analysis<'l> {
     table: Table<'l>,
@@ -63,24 +67,21 @@ pub(crate) struct Analysis<'l> {
     evidence: Evidence,
     /// The worst first, and the shortest among equals.
     violations: Vec<Violation>,
-    /// The levels with an execution that explains all reads but the ambiguous ones.
+    /// The levels with an execution that explains all reads that were not left out.
     allowed: Vec<Level>,
     /// The levels for which a bounded search was run.
     searched: Vec<Level>,
-    /// The analysis in which each ambiguous read saw its likeliest write, if there are such reads.
+    /// The analysis in which no register began with a value that is also written, if some may have.
     guessed: Option<Box<Analysis<'l>>>,
 }
 
 impl<'l> Analysis<'l> {
-    /// Finds the misreads and cycles of `table`, and analyses a guess for its ambiguous reads.
+    /// Finds the misreads and cycles of `table`, and analyses a guess for its initial values.
     fn without_search(mut table: Table<'l>, wanted: Level, budget: &Budget) -> Analysis<'l> {
+        let guessed =
+            table.with_guessed_initial().map(|it| Box::new(Analysis::of(it, wanted, budget)));
         let evidence = Evidence::of(&table, wanted.isolation);
-        let guessed = (!evidence.ambiguous.is_empty() && !table.guesses_sources).then(|| {
-            let mut table = table.clone();
-            table.guesses_sources = true;
-            Box::new(Analysis::of(table, wanted, budget))
-        });
-        for (key, reads) in &evidence.ambiguous {
+        for (key, reads) in &evidence.omitted {
             table.remove_reads(*key, reads);
         }
         let misreads = evidence.misreads.iter().cloned();
@@ -110,14 +111,13 @@ impl<'l> Analysis<'l> {
     fn decide(&mut self, level: Level, budget: &Budget, effort: Effort<'_>) {
         let level = self.checkable(level);
         if let Some(Schedule::Impossible(txns, links)) = self.search(level, budget, effort)
-            && !self.table.guesses_sources
+            && !self.table.is_guess
         {
             // A counterexample that will be shown is worth a full reduction.
             let effort =
                 if self.wanted.implies(level) { Effort::Bounded } else { effort.bounded() };
-            let graph = &self.evidence.graph;
             let refutation =
-                Refutation::of(&self.table, graph, level, (txns, links), budget, effort);
+                Refutation::of(&self.table, &self.evidence, level, (txns, links), budget, effort);
             // What was found for a stronger level says less.
             self.violations.retain(|known| {
                 !matches!(known, Violation::NoOrder(stronger) if stronger.level.implies(level))
@@ -136,7 +136,8 @@ impl<'l> Analysis<'l> {
 
     /// Allows the checkable `level` if an execution is found. Returns `None` if no search was needed.
     fn search(&mut self, level: Level, budget: &Budget, effort: Effort<'_>) -> Option<Schedule> {
-        let is_futile = self.has_two_orders() || self.table.guesses_sources && !self.is_complete();
+        let is_futile =
+            self.may_show_rollbacks(level) || self.table.is_guess && !self.is_complete();
         if !self.is_open(level) || is_futile {
             return None;
         }
@@ -163,8 +164,14 @@ impl<'l> Analysis<'l> {
     ) -> Option<Schedule> {
         self.violations.iter().find_map(|violation| {
             let Violation::NoOrder(Refutation { txns, .. }) = violation else { return None };
-            let is_impossible =
-                refutation::is_impossible(&self.table, txns, level, budget, effort)?;
+            let is_impossible = refutation::is_impossible(
+                &self.table,
+                &self.evidence,
+                txns,
+                level,
+                budget,
+                effort,
+            )?;
             is_impossible.then(|| Schedule::Impossible(txns.iter().copied().collect(), Vec::new()))
         })
     }
@@ -190,11 +197,19 @@ impl<'l> Analysis<'l> {
         misreads.any(|(_, misread)| misread.kind == MisreadKind::IncompatibleOrDirty)
     }
 
-    /// Whether some order of writes that agrees with the graph would break `level`.
+    /// Whether `level` allows rolled-back elements that lists may show, so that a search proves nothing.
+    fn may_show_rollbacks(&self, level: Level) -> bool {
+        level.isolation == Isolation::ReadUncommitted
+            && (self.has_two_orders() || self.evidence.has_dirty_list)
+    }
+
+    /// Whether some choice of reads-from or some order of writes that agrees with the graph would break `level`.
     fn needs_search(&self, level: Level) -> bool {
-        let mut rivals = self.evidence.unordered.iter().flatten();
+        let mut rivals = self.evidence.unordered.iter().flat_map(|(_, writes)| writes);
         match level.isolation {
-            Isolation::ReadUncommitted | Isolation::ReadCommitted => false,
+            Isolation::ReadUncommitted => !self.evidence.ambiguity.lists.is_empty(),
+            _ if !self.evidence.ambiguity.is_empty() => true,
+            Isolation::ReadCommitted => false,
             Isolation::Snapshot => rivals.next().is_some(),
             Isolation::Serializable => rivals.any(|rival| !rival.readers.is_empty()),
             _ => true,
@@ -271,6 +286,8 @@ impl<'l> Analysis<'l> {
             }
             [] if self.has_two_orders() => Reason::AmbiguousWriter
                 .because("a list was read in two orders, and it is unknown which was rolled back"),
+            [] if self.may_show_rollbacks(level) => Reason::AmbiguousWriter
+                .because("a list has repeated elements, and it is unknown which were rolled back"),
             [] => {
                 let when =
                     if budget.is_stopped() { "at its time limit" } else { "at its step limit" };
@@ -287,8 +304,13 @@ impl<'l> Analysis<'l> {
         }
     }
 
-    /// Returns the lines of an execution under `level`, if it is allowed and one is found.
-    pub(crate) fn execution(&self, level: Level, budget: &Budget) -> Option<Vec<usize>> {
+    /// Returns the lines of an execution under `level`, if it is allowed and one is found, and the sources
+    /// that it gives to ambiguous reads.
+    pub(crate) fn execution(
+        &self,
+        level: Level,
+        budget: &Budget,
+    ) -> Option<(Vec<usize>, Vec<ReadSource>)> {
         if let Some(guessed) = &self.guessed {
             return guessed.execution(level, budget);
         }
@@ -299,7 +321,15 @@ impl<'l> Analysis<'l> {
         let line = |txn| self.table.entry(txn).invoked as usize + 1;
         let effort = if budget.stop.is_some() { Effort::Unbounded } else { Effort::Bounded };
         match schedule::search(&self.table, &self.evidence, strongest, budget, effort) {
-            Schedule::Found(txns) => Some(txns.into_iter().map(line).collect()),
+            Schedule::Found(Execution { txns, sources }) => {
+                let source = |(reader, step, writer): (Txn, u16, Option<Txn>)| {
+                    (line(reader), step, writer.map(line))
+                };
+                Some((
+                    txns.into_iter().map(line).collect(),
+                    sources.into_iter().map(source).collect(),
+                ))
+            }
             Schedule::Impossible(..) | Schedule::Undecided => None,
         }
     }

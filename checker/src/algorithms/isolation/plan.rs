@@ -1,7 +1,8 @@
 //! Chooses which levels are searched, in which order and with how much effort.
 //!
 //! The requested level may use the whole budget. Related levels are searched in its place only while it
-//! is undecided. All other levels share a small number of steps, and stay unknown when these are spent.
+//! is undecided. All other levels share as many steps as it took, and stay unknown when these are spent.
+//! Only a short history gets more, because its whole table takes moments.
 
 use std::cell::Cell;
 
@@ -13,20 +14,19 @@ use crate::finding::Verdict;
 use crate::level::{Isolation, Level};
 use crate::search::Budget;
 
-/// The steps that all unrequested levels share.
-const SPARE_STEPS: usize = 300_000;
-
-/// Up to this many transactions get [`SHORT_HISTORY_STEPS`] instead, which usually decide every level.
+/// Up to this many transactions get [`SHORT_HISTORY_STEPS`], which usually decide every level.
 const SHORT_HISTORY: usize = 300;
 const SHORT_HISTORY_STEPS: usize = 4_000_000;
 
-/// Further shared steps for each transaction, which pay for a few easy searches. A polynomial level
-/// that holds gets none, because they would multiply its time.
-const SPARE_STEPS_PER_TRANSACTION: usize = 300;
+/// The steps that it takes to read one step of a transaction, and to infer all its dependencies.
+const STEPS_PER_ACCESS: usize = 40;
+
+/// The steps of a brief attempt at a related level, for each transaction. They pay for an easy search.
+const ATTEMPT_STEPS_PER_TRANSACTION: usize = 600;
 
 /// Polynomial levels need no anti-dependencies, which would take most of their time. Up to this many
 /// reads and writes of registers, those are inferred anyway, to decide stronger levels.
-const SPARE_REGISTER_ACCESSES: usize = 20_000;
+const SPARE_REGISTER_ACCESSES: usize = 5_000;
 
 /// Above this many transactions, a check of a polynomial level decides no stronger one even if it fails.
 const ALL_LEVELS_UP_TO: u32 = 200_000;
@@ -36,7 +36,7 @@ impl<'l> Analysis<'l> {
     pub(crate) fn of(mut table: Table<'l>, wanted: Level, budget: &Budget) -> Analysis<'l> {
         table.needs_anti_dependencies = !is_polynomial(wanted) || is_small(&table);
         let mut analysis = Analysis::without_search(table, wanted, budget);
-        if is_polynomial(wanted) {
+        if is_polynomial(wanted) && analysis.evidence.ambiguity.is_empty() {
             analysis.decide_polynomial(budget);
         } else {
             analysis.decide_by_related_levels(budget);
@@ -84,14 +84,27 @@ impl<'l> Analysis<'l> {
         let (wanted, levels) = (self.checkable(self.wanted), self.checkable_levels());
         let stronger = levels.iter().copied().filter(|it| it.implies(wanted));
         let weaker = levels.iter().copied().filter(|it| wanted.implies(*it) && is_polynomial(*it));
-        let is_likely = |it: &Level| *it == levels[0] || it.isolation == wanted.isolation;
-        for level in stronger.clone().filter(is_likely) {
+        let is_likely = |it: &Level| {
+            let is_serial = it.isolation == Isolation::Serializable
+                && wanted.isolation.implies(Isolation::Prefix);
+            *it == levels[0] || is_serial || it.isolation == wanted.isolation
+        };
+        let mut stronger: Vec<Level> = stronger.collect();
+        // Without snapshots, most choices of reads-from are as good as any other.
+        if !self.evidence.ambiguity.is_empty() && !wanted.isolation.implies(Isolation::Prefix) {
+            stronger.sort_by_key(|level| *level != wanted);
+        }
+        for level in stronger.iter().copied().filter(|it| stronger.len() > 1 && is_likely(it)) {
             if self.is_open(wanted) {
-                self.decide(level, budget, Effort::Shared(&self.spare_steps()));
+                let steps = ATTEMPT_STEPS_PER_TRANSACTION * self.transactions();
+                let steps = Cell::new(steps.max(self.spare_steps().get()));
+                self.add_anti_dependencies_for(level);
+                self.decide(level, budget, Effort::Shared(&steps));
             }
         }
-        for level in stronger.chain(weaker) {
+        for level in stronger.into_iter().chain(weaker) {
             if self.is_open(wanted) {
+                self.add_anti_dependencies_for(level);
                 self.decide(level, budget, Effort::Bounded);
             }
         }
@@ -110,11 +123,24 @@ impl<'l> Analysis<'l> {
             return;
         }
         if !self.table.needs_anti_dependencies && self.table.len() <= ALL_LEVELS_UP_TO {
+            self.add_anti_dependencies_for(Level::STRICT_SERIALIZABLE);
+        } else {
+            self.find_cycles();
+        }
+    }
+
+    /// Infers the anti-dependencies if `level` needs them, and they are not known yet.
+    fn add_anti_dependencies_for(&mut self, level: Level) {
+        if !self.table.needs_anti_dependencies && !is_polynomial(level) {
             self.table.needs_anti_dependencies = true;
             let Evidence { graph, unordered, .. } =
                 Evidence::of(&self.table, Isolation::Serializable);
             (self.evidence.graph, self.evidence.unordered) = (graph, unordered);
+            self.find_cycles();
         }
+    }
+
+    fn find_cycles(&mut self) {
         let explained = Level { isolation: Isolation::Serializable, ..self.wanted };
         let cycles = shortest::cycles(&self.table, &self.evidence.graph, explained);
         self.violations.retain(|it| !matches!(it, Violation::Cycle(_)));
@@ -122,9 +148,7 @@ impl<'l> Analysis<'l> {
     }
 
     fn may_be_violated(&self, level: Level) -> bool {
-        !self.table.guesses_sources
-            && !self.has_execution(level)
-            && self.verdict(level) != Verdict::Valid
+        !self.table.is_guess && !self.has_execution(level) && self.verdict(level) != Verdict::Valid
     }
 
     /// Returns the levels that the history can satisfy, the strongest first.
@@ -136,13 +160,14 @@ impl<'l> Analysis<'l> {
         if self.transactions() <= SHORT_HISTORY {
             return Cell::new(SHORT_HISTORY_STEPS);
         }
-        let is_cheap = is_polynomial(self.wanted) && self.verdict(self.wanted) != Verdict::Invalid;
-        let each = if is_cheap { 0 } else { SPARE_STEPS_PER_TRANSACTION };
-        Cell::new(SPARE_STEPS + each * self.transactions())
+        let accesses: usize = self.table.keys.iter().map(|key| key.accesses.len()).sum();
+        let inferred =
+            if self.table.needs_anti_dependencies { STEPS_PER_ACCESS * accesses } else { 0 };
+        Cell::new(inferred + self.evidence.search_steps.get())
     }
 }
 
-/// Whether the search for `level` makes no choices, and so takes polynomial time.
+/// Whether the search for `level` makes no choices unless reads are ambiguous, and so takes polynomial time.
 fn is_polynomial(level: Level) -> bool {
     Isolation::Causal.implies(level.isolation)
 }

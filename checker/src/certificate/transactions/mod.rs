@@ -4,6 +4,7 @@
 //! every execution is tried. The steps come from the checker's [`Table`](crate::algorithms::isolation::Table); which
 //! write a read saw, and all that follows from it, is worked out here again.
 
+mod ambiguous;
 mod execution;
 mod recorded;
 mod sources;
@@ -14,7 +15,7 @@ use std::collections::BTreeSet;
 
 use self::execution::Execution;
 use self::recorded::Recorded;
-use crate::algorithms::isolation::Unwritten;
+use crate::algorithms::isolation::{ReadSource, Unwritten};
 use crate::event::Value;
 use crate::history::History;
 use crate::level::{ClientOrder, Level};
@@ -22,12 +23,14 @@ use crate::level::{ClientOrder, Level};
 /// How many steps are tried for a witness, times the number of its transactions.
 const WORK_MOST: usize = 50_000_000;
 
-/// Returns an error unless `order` is an execution of `history` under `level`.
+/// Returns an error unless `order` is an execution of `history` under `level`. `sources` may name the writes
+/// that ambiguous reads saw.
 pub(super) fn keep(
     history: &History,
     initial: &Value,
     level: Level,
     order: &[usize],
+    sources: &[ReadSource],
 ) -> Result<(), String> {
     let history = starting_with(history, initial)?;
     let mut all = Recorded::of(&history, Unwritten::Garbage)?;
@@ -37,7 +40,7 @@ pub(super) fn keep(
     if level != observable(&history, level) {
         return Err("the history has no real-time order".to_owned());
     }
-    all.resolve_by(order);
+    all.resolve_by(order, sources);
     let mut execution = Execution::new(level);
     for line in order {
         let transaction = all.all.get(line).ok_or(format!("line {line} invokes no transaction"))?;
@@ -60,9 +63,14 @@ pub(super) fn are_broken(
     witness: &[usize],
 ) -> Result<(), String> {
     let history = starting_with(history, initial)?;
-    let mut few = Recorded::of(&history, Unwritten::of(&history, is_initial_unknown))?;
-    few.keep(witness);
-    have_no_execution(&few, observable(&history, level), &mut 0)
+    let all = Recorded::of(&history, Unwritten::of(&history, is_initial_unknown))?;
+    let (level, erasable) =
+        (observable(&history, level), (!all.repeated.is_empty()).then(|| all.clone()));
+    let refute = |mut few: Recorded<'_>, erases| {
+        few.keep(witness, level, erases);
+        have_no_execution(&few, level, &mut 0)
+    };
+    refute(all, false).or_else(|why| refute(erasable.ok_or(why)?, true))
 }
 
 fn starting_with<'h>(history: &'h History, initial: &Value) -> Result<Cow<'h, History>, String> {

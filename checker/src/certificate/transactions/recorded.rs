@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use super::ambiguous::Appends;
 use super::sources::{Seen, Sources};
 use crate::algorithms::isolation::{Table, Unwritten};
 use crate::history::History;
@@ -21,8 +22,11 @@ pub(super) enum Step {
     /// A read with its result: the elements of a list, or the value of a register unless it is the
     /// initial one.
     Read(Id, Vec<Id>),
-    /// A read of a register that may have seen any of these writes, or for `None` the initial value.
-    Ambiguous(Id, Rc<[Option<Id>]>),
+    /// A read of a register that may have seen any of these writes, or for `None` the initial value. The
+    /// last field is the position of the step.
+    Ambiguous(Id, Rc<[Option<Id>]>, u16),
+    /// A read of a list with repeated elements, each of which stands as the first of its appends.
+    Repeating(Id, Vec<Id>),
 }
 
 /// A transaction.
@@ -37,7 +41,7 @@ impl Transaction<'_> {
     pub(super) fn writes(&self) -> impl DoubleEndedIterator<Item = (Id, Id)> {
         self.steps.iter().filter_map(|step| match step {
             Step::Write(key, value) => Some((*key, *value)),
-            Step::Read(..) | Step::Ambiguous(..) => None,
+            _ => None,
         })
     }
 
@@ -74,6 +78,8 @@ pub(super) struct Recorded<'h> {
     pub(super) writers: BTreeMap<(Id, Id), usize>,
     /// The versions that the store gave to values of registers.
     pub(super) versions: BTreeMap<(Id, Id), i64>,
+    /// The appends of each repeated element of a list, by the key and the first of them.
+    pub(super) repeated: BTreeMap<(Id, Id), Appends>,
     /// Why some reads or operations are left out, if any are.
     pub(super) incomplete: Option<String>,
 }
@@ -92,6 +98,10 @@ impl<'h> Recorded<'h> {
             recorded
                 .versions
                 .extend(sources.versions().into_iter().map(|(at, number)| ((id, at), number)));
+            for appends in sources.repeated_appends() {
+                let has_failed = |at: &Id| table.has_failed(key.accesses[*at].txn);
+                recorded.repeated.insert((id, appends[0]), Appends::of(appends, has_failed));
+            }
             for (at, access) in key.accesses.iter().enumerate() {
                 let (own, line) = (&mut steps[access.txn as usize], operation(access.txn).line());
                 if access.is_write() {
@@ -102,7 +112,8 @@ impl<'h> Recorded<'h> {
                         access.step,
                         match seen {
                             Seen::Exactly(writes) => Step::Read(id, writes),
-                            Seen::AnyOf(writes) => Step::Ambiguous(id, writes),
+                            Seen::AnyOf(writes) => Step::Ambiguous(id, writes, access.step),
+                            Seen::Repeating(writes) => Step::Repeating(id, writes),
                         },
                     );
                 } else {
@@ -122,16 +133,23 @@ impl<'h> Recorded<'h> {
 
     /// Keeps only the transactions at `lines`, and of their reads only what no other can have written.
     /// An execution of all transactions is then one of these too.
-    pub(super) fn keep(&mut self, lines: &[usize]) {
+    ///
+    /// A repeated element that another transaction also appends is erased from its list if `erases`, and
+    /// otherwise takes with it the reads that show it.
+    pub(super) fn keep(&mut self, lines: &[usize], level: Level, erases: bool) {
+        self.narrow_by_real_time(lines, level);
         self.all.retain(|line, _| lines.contains(line));
+        self.drop_foreign_repeats(level, erases);
         let is_kept = |key: Id, value: &Id| {
             self.writers.get(&(key, *value)).is_none_or(|line| lines.contains(line))
         };
         for transaction in self.all.values_mut() {
             transaction.steps.retain_mut(|step| match step {
                 Step::Write(..) => true,
-                Step::Ambiguous(key, any) => any.iter().flatten().all(|value| is_kept(*key, value)),
-                Step::Read(key, result) => {
+                Step::Ambiguous(key, any, _) => {
+                    any.iter().flatten().all(|value| is_kept(*key, value))
+                }
+                Step::Read(key, result) | Step::Repeating(key, result) => {
                     let length = result.len();
                     result.retain(|value| is_kept(*key, value));
                     self.lists.contains(key) || result.len() == length
@@ -140,43 +158,7 @@ impl<'h> Recorded<'h> {
         }
         self.writers.retain(|_, line| lines.contains(line));
         self.versions.retain(|write, _| self.writers.contains_key(write));
-    }
-
-    /// Lets each ambiguous read see the last of its writes that commits before it starts in `order`.
-    pub(super) fn resolve_by(&mut self, order: &[usize]) {
-        let commits: BTreeMap<usize, usize> = order.iter().copied().zip(0..).collect();
-        // For each key and set of writes, named by the last of them, these writes by their commits.
-        let mut sorted = BTreeMap::<_, BTreeMap<usize, Id>>::new();
-        for (start, line) in order.iter().enumerate() {
-            for step in self.all.get_mut(line).into_iter().flat_map(|it| &mut it.steps) {
-                let Step::Ambiguous(key, any) = step else { continue };
-                let commit =
-                    |write: &Id| Some((*commits.get(&self.writers[&(*key, *write)])?, *write));
-                let writes = sorted
-                    .entry((*key, any[any.len() - 1]))
-                    .or_insert_with(|| any.iter().flatten().filter_map(commit).collect());
-                let latest = writes.range(..start).next_back().map(|(_, write)| *write);
-                *step = Step::Read(*key, Vec::from_iter(latest.or(any[0])));
-            }
-        }
-    }
-
-    /// Returns a copy for each write that the first ambiguous read may have seen, if there is such a read.
-    pub(super) fn resolve_first(&self) -> Option<impl Iterator<Item = Recorded<'h>>> {
-        let mut steps = self
-            .all
-            .iter()
-            .flat_map(|(line, it)| it.steps.iter().enumerate().map(move |it| (line, it)));
-        steps.find_map(|(line, (at, step))| {
-            let Step::Ambiguous(key, any) = step else { return None };
-            Some(any.iter().map(move |write| {
-                let mut copy = self.clone();
-                copy.all
-                    .entry(*line)
-                    .and_modify(|it| it.steps[at] = Step::Read(*key, Vec::from_iter(*write)));
-                copy
-            }))
-        })
+        self.resolve_lists();
     }
 
     /// Returns the transaction that wrote `value` to `key`.

@@ -7,7 +7,7 @@ use crate::algorithms::isolation::{Access, Key, Table, Unwritten};
 use crate::ledger::Datum;
 
 /// The index for a value that no write explains.
-const GARBAGE: usize = usize::MAX;
+pub(super) const GARBAGE: usize = usize::MAX;
 
 /// The writes that a read shows.
 pub(super) enum Seen {
@@ -15,6 +15,8 @@ pub(super) enum Seen {
     Exactly(Vec<usize>),
     /// Any one of these, where `None` is the initial value.
     AnyOf(Rc<[Option<usize>]>),
+    /// One for each element of a list, where the first append of a repeated element stands for all.
+    Repeating(Vec<usize>),
 }
 
 /// The writes of one key, by value.
@@ -81,7 +83,7 @@ impl<'a> Sources<'a> {
     pub(super) fn seen_by(&self, at: usize) -> Option<Seen> {
         let (steps, read) = (&self.key.accesses, &self.key.accesses[at]);
         if self.key.is_list {
-            return self.elements(read).map(Seen::Exactly);
+            return self.elements(read);
         }
         let is_own = |at: &usize| steps[*at].txn == read.txn;
         if let Some(own) = (0..at).rev().take_while(is_own).find(|at| steps[*at].is_write()) {
@@ -107,11 +109,21 @@ impl<'a> Sources<'a> {
         })
     }
 
-    fn elements(&self, read: &Access) -> Option<Vec<usize>> {
+    fn elements(&self, read: &Access) -> Option<Seen> {
         let elements = &self.table.ledger.words().members(read.value)?[self.initial_length..];
         let append = |element| self.writes.get(element).map(|all| all[0]).or(self.unwritten());
-        let is_ambiguous = elements.iter().any(|element| self.is_repeated(*element));
-        (!is_ambiguous).then(|| elements.iter().filter_map(append).collect())
+        let appends = elements.iter().filter_map(append).collect();
+        if !elements.iter().any(|element| self.is_repeated(*element)) {
+            return Some(Seen::Exactly(appends));
+        }
+        (self.key.doubt.is_none() && self.initial_length == 0).then_some(Seen::Repeating(appends))
+    }
+
+    /// Returns the appends of each repeated element of a list, the failed ones last.
+    pub(super) fn repeated_appends(&self) -> impl Iterator<Item = &Vec<usize>> {
+        let all =
+            self.writes.iter().filter(|(value, _)| self.key.is_list && self.is_repeated(**value));
+        all.map(|(_, appends)| appends)
     }
 
     fn unwritten(&self) -> Option<usize> {

@@ -166,9 +166,7 @@ fn many_readers_of_one_version_precede_all_later_writers_but_themselves() {
 #[test]
 fn what_reads_cannot_tell_apart_is_unknown_with_the_reason() {
     for (transactions, reason) in [
-        (&["ax1", "ax1", "rx11"][..], "key x: it gets the value 1 twice"),
-        (&["wx1", "wx", "|", "gx", "|", "gx1"], "written with its initial value nil"),
-        (&["ax1", "wx2"], "both appended to and overwritten"),
+        (&["ax1", "wx2"][..], "both appended to and overwritten"),
         (&["ax1", "gx1"], "it is a list, and a read returned 1"),
         (&["info ax1", "fail ax2"], "no transaction was acknowledged"),
     ] {

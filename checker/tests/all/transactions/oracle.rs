@@ -198,24 +198,31 @@ impl<'h> Oracle<'h> {
     /// Whether step `index` of `own` returned something that a dirty read can.
     fn may_see(&self, own: &Transaction<'_>, index: usize, order: &[&Transaction<'_>]) -> bool {
         let (Step { key, result, .. }, before) = (&own.steps[index], own_before(own, index));
-        let writer = |value: &i64| self.all.iter().find(|it| it.writes(*key).any(|v| v == *value));
         let is_known = |value: &i64| {
             let mut others = self.all.iter().filter(|it| !std::ptr::eq(*it, own));
             before.contains(value) || others.any(|it| it.writes(*key).any(|v| v == *value))
         };
-        if !result.iter().all(is_known)
-            || (1..result.len()).any(|at| result[..at].contains(&result[at]))
-        {
+        let appends = |value: &i64| {
+            self.all.iter().flat_map(|it| it.writes(*key)).filter(|it| it == value).count()
+        };
+        let is_surplus =
+            |value: &i64| result.iter().filter(|it| *it == value).count() > appends(value);
+        if !result.iter().all(is_known) || result.iter().any(is_surplus) {
             return false;
         }
         if !self.has_lists {
             return before.is_empty() || before.last() == result.first().or(Some(&NIL));
         }
-        let lasts =
-            |value: &&i64| writer(value).is_some_and(|it| it.operation.outcome != Outcome::Fail);
-        let mut log = order.iter().flat_map(|it| it.writes(*key));
+        let lasts = |value: &&i64| {
+            let mut live = self.all.iter().filter(|it| it.operation.outcome != Outcome::Fail);
+            live.any(|it| it.writes(*key).any(|v| v == **value))
+        };
+        let mut log =
+            order.iter().flat_map(|it| it.writes(*key).map(|v| (v, std::ptr::eq(*it, own))));
+        let others = result.len().saturating_sub(before.len());
+        let mut shown = result.iter().enumerate().filter(|(_, value)| lasts(value));
         result.ends_with(&before)
-            && result.iter().filter(lasts).all(|value| log.next() == Some(*value))
+            && shown.all(|(at, value)| log.next() == Some((*value, at >= others)))
     }
 }
 

@@ -16,6 +16,12 @@ use crate::support::rng;
 /// Returns a history of up to five transactions, from a database of any isolation and often with false
 /// replies, and whether its keys are lists.
 fn small(seed: u64) -> (History, bool) {
+    let (events, has_lists) = small_events(seed);
+    (History::from_events(events).unwrap(), has_lists)
+}
+
+/// Returns the events of [`small`].
+pub(super) fn small_events(seed: u64) -> (Vec<Event>, bool) {
     let mut rng = rng(seed);
     let kinds =
         [Data::Lists, Data::Lists, Data::Registers, Data::Registers, Data::VersionedRegisters];
@@ -42,10 +48,10 @@ fn small(seed: u64) -> (History, bool) {
             }
         }
     }
-    (History::from_events(events).unwrap(), plan.data == Data::Lists)
+    (events, plan.data == Data::Lists)
 }
 
-fn steps_mut(event: &mut Event) -> impl Iterator<Item = &mut Vec<Value>> {
+pub(super) fn steps_mut(event: &mut Event) -> impl Iterator<Item = &mut Vec<Value>> {
     let Value::List(steps) = &mut event.value else { panic!("no transaction") };
     steps.iter_mut().map(|step| if let Value::List(parts) = step { parts } else { panic!() })
 }
@@ -82,7 +88,7 @@ fn falsify(step: &mut Vec<Value>, all: &[Event], data: Data, rng: &mut ChaCha8Rn
     };
 }
 
-fn is_answered(history: &History) -> bool {
+pub(super) fn is_answered(history: &History) -> bool {
     history.operations().iter().any(checker::Operation::is_ok)
 }
 

@@ -15,7 +15,7 @@ use crate::support::rng;
 
 /// Returns a history of a store in which each transaction sees some of the earlier ones, and whether its
 /// keys are lists. With `repeats`, registers are deleted and get values again.
-fn partial_views(seed: u64, repeats: bool) -> (History, bool) {
+pub(super) fn partial_views(seed: u64, repeats: bool) -> (History, bool) {
     let mut rng = rng(seed);
     let (has_lists, keys) =
         (!repeats && rng.random_ratio(1, 3), &['x', 'y', 'z'][..rng.random_range(2..=3)]);
@@ -57,7 +57,7 @@ fn partial_views(seed: u64, repeats: bool) -> (History, bool) {
     (history(&lines.iter().map(String::as_str).collect::<Vec<_>>()), has_lists)
 }
 
-fn certified(history: &History, level: Level) -> Verdict {
+pub(super) fn certified(history: &History, level: Level) -> Verdict {
     let certificate = Property::Isolation(level).certificate(history, &CheckSettings::default());
     verify(history, &certificate.unwrap()).unwrap()
 }
@@ -102,27 +102,19 @@ fn checker_verifier_and_oracle_agree_on_stores_with_partial_views() {
 }
 
 #[test]
-fn repeated_values_and_deletes_get_the_verdict_of_the_oracle_or_rarely_none() {
-    let (mut histories, mut undecided) = (0, 0);
+fn repeated_values_and_deletes_get_the_verdict_of_the_oracle() {
     for seed in sample(0..30_000) {
-        histories += 1;
         let (history, _) = partial_views(seed, true);
         let wanted = Level::all().nth(seed as usize % 30).unwrap();
         let lines: Vec<usize> = history.operations().iter().map(Operation::line).collect();
         for (own, is_allowed) in
             judge(&history, wanted).levels.iter().zip(oracle::allowed(&history, false))
         {
-            let wrong = if is_allowed { Verdict::Invalid } else { Verdict::Valid };
+            let expected = if is_allowed { Verdict::Valid } else { Verdict::Invalid };
             let context = || format!("seed {seed}, {own:?}\n{}", shown(&history));
-            assert_ne!(own.verdict, wrong, "{}", context());
-            undecided += u64::from(own.verdict == Verdict::Unknown);
+            assert_eq!(own.verdict, expected, "{}", context());
             if own.level == wanted {
-                let proved = certified(&history, wanted);
-                assert!(
-                    proved == own.verdict || proved == Verdict::Unknown && is_allowed,
-                    "{}",
-                    context()
-                );
+                assert_eq!(certified(&history, wanted), expected, "{}", context());
                 assert!(
                     !is_allowed || verified(&history, wanted, invalid(&lines)).is_err(),
                     "{}",
@@ -131,7 +123,6 @@ fn repeated_values_and_deletes_get_the_verdict_of_the_oracle_or_rarely_none() {
             }
         }
     }
-    assert!(undecided < histories * 30 / 10, "{undecided}");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::edges::in_order;
 use super::{Witness, bare_name, key_name, tell_cycle};
+use crate::algorithms::isolation::ambiguity::has_fresh_reads;
 use crate::algorithms::isolation::proof::{Fact, OrderReason, assumptions};
 use crate::algorithms::isolation::refutation::Refutation;
 use crate::algorithms::isolation::table::Table;
@@ -19,7 +20,8 @@ const CASES_SHOWN: usize = 12;
 
 /// Explains `refutation`, which is about transactions of `table`.
 pub(super) fn explain(table: &Table<'_>, refutation: &Refutation) -> Anomaly {
-    let (Refutation { level, cases, kind, .. }, part) = (refutation, table.part(&refutation.txns));
+    let Refutation { level, txns, ambiguous, cases, kind, .. } = refutation;
+    let part = table.part(txns, ambiguous);
     let keys = cases.iter().flatten().flat_map(|fact| match &fact.ground {
         Some(OrderReason::Implied(cause)) => [fact.key, cause.key],
         _ => [fact.key, None],
@@ -29,8 +31,21 @@ pub(super) fn explain(table: &Table<'_>, refutation: &Refutation) -> Anomaly {
     let whole: Vec<Operation> = (0..part.len()).map(|txn| part.operation(txn)).collect();
     let operations: Vec<Operation> = whole.iter().map(|it| only_on(&keys, it.clone())).collect();
     let note = if operations == whole { "" } else { " Steps on other keys are not shown." };
+    let others = if !ambiguous.is_empty() && has_fresh_reads(*level) {
+        " No other transaction can have written what they read from keys with repeated values."
+    } else {
+        ""
+    };
     Witness::tell_of(&part, &operations, *kind, |witness| {
         let (text, edges) = match &cases[..] {
+            [] if !ambiguous.is_empty() => (
+                format!(
+                    "Some of their reads returned values that were written several times. Every choice \
+                     of the writes that they saw, in every order, leads to a cycle of dependencies that \
+                     {level} forbids."
+                ),
+                Vec::new(),
+            ),
             [] => (
                 format!(
                     "Every order of their writes was tried, and each leads to a cycle of dependencies that {level} forbids."
@@ -44,7 +59,7 @@ pub(super) fn explain(table: &Table<'_>, refutation: &Refutation) -> Anomaly {
             ),
             _ => (format!("{} {}", tell_cases(witness, cases), meaning(*level)), Vec::new()),
         };
-        (text + note, edges)
+        (text + others + note, edges)
     })
 }
 

@@ -23,6 +23,9 @@ pub(super) fn tell(witness: &Witness<'_>, key: &Key, misread: &Misread) -> Strin
             format!("which {other} wrote, although an earlier select of {reader} had {verb} it")
         }
         MisreadKind::Garbage => format!("but no transaction wrote {first} to that key"),
+        MisreadKind::Duplicate if misread.others.len() > 1 => {
+            format!("which has {first} more often than it was appended")
+        }
         MisreadKind::Duplicate => {
             format!("which has {first} twice, although {other} appended it once")
         }

@@ -16,14 +16,16 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use hashbrown::HashMap;
-use rayon::prelude::*;
 use smallvec::SmallVec;
 
-use super::order::{ABSENT, Order};
+use super::order::Order;
 use crate::algorithms::isolation::graph::{Node, View};
-use crate::algorithms::isolation::reads_from::{KeyReads, MIN_KEYS_PER_THREAD, Read, ReadsFrom};
+use crate::algorithms::isolation::reads_from::{Read, ReadsFrom};
 use crate::algorithms::isolation::table::{Table, Txn};
 use crate::level::Isolation;
+
+/// The position of a node that is not in the order.
+const ABSENT: u32 = u32::MAX;
 
 /// One bit for each read of a batch.
 type Mask = u128;
@@ -34,7 +36,7 @@ const MISSES_PER_READ: usize = 32;
 /// A write that a reader must see, but which commits after the version that it read.
 #[derive(Clone, Copy)]
 pub(super) struct Miss {
-    pub(super) reader: Txn,
+    pub(super) read: Read,
     /// The writer of the version that was read; `None` for the initial one.
     pub(super) source: Option<Txn>,
     pub(super) missed: Txn,
@@ -43,7 +45,7 @@ pub(super) struct Miss {
 struct StaleRead {
     read: Read,
     /// The writes between its version and its transaction, as indexes into the commits of its key.
-    newer: Range<usize>,
+    newer: Range<u32>,
 }
 
 /// What a complete round has established.
@@ -78,6 +80,11 @@ pub(super) struct Round<'a> {
     commits: Vec<Vec<u32>>,
     /// Under parallel snapshot isolation, the writers whose versions each transaction replaces.
     overwritten: Vec<SmallVec<Txn, 4>>,
+    /// The positions that each position sees directly, except through lists, and where those of each start.
+    earlier: Vec<u32>,
+    starts: Vec<u32>,
+    /// Whether any read shows elements of a list.
+    has_lists: bool,
     /// The reads that are left, the earliest last.
     stale: Vec<StaleRead>,
     has_miss: Vec<bool>,
@@ -88,42 +95,90 @@ pub(super) struct Round<'a> {
 impl<'a> Round<'a> {
     pub(super) fn of(
         table: &'a Table<'a>,
-        view: View<'a>,
         reads: &'a ReadsFrom,
-        order: &Order<'_>,
+        order: &Order<'a>,
         previous: Option<&Checked>,
     ) -> Round<'a> {
-        let (nodes, positions) = (order.vertices.clone(), order.positions.clone());
-        let of_key = |key| {
-            let (commits, mut stale) = stale_reads(reads, key, &positions);
-            if let Some(previous) = previous {
-                stale.retain(|StaleRead { read, newer }| {
-                    let writers = commits[newer.clone()].iter().map(|it| nodes[*it as usize]);
-                    !previous.covers(read.txn, reads.sources(read).last().copied(), writers)
-                });
-            }
-            (commits, stale)
-        };
-        let (commits, stale): (Vec<_>, Vec<_>) =
-            reads.keys.par_iter().with_min_len(MIN_KEYS_PER_THREAD).map(of_key).unzip();
-        let mut stale: Vec<StaleRead> = stale.into_iter().flatten().collect();
-        stale.sort_by_cached_key(|it| !positions[it.read.txn as usize]);
-        let mut overwritten = Vec::new();
-        if view.level.isolation == Isolation::ParallelSnapshot {
-            overwritten.resize(table.len() as usize, SmallVec::new());
-            for pair in commits.iter().flat_map(|commits| commits.windows(2)) {
-                overwritten[nodes[pair[1] as usize] as usize].push(nodes[pair[0] as usize]);
-            }
+        let (view, nodes) = (order.view, order.vertices().collect::<Vec<Node>>());
+        let mut positions = vec![ABSENT; view.len() as usize];
+        for (position, node) in (0..).zip(&nodes) {
+            positions[*node as usize] = position;
         }
-        let (work, has_miss) = (4 * nodes.len(), vec![false; table.len() as usize]);
-        Round { table, view, reads, nodes, positions, commits, overwritten, stale, has_miss, work }
+        let has_overwrites = view.level.isolation == Isolation::ParallelSnapshot;
+        let mut round = Round {
+            table,
+            view,
+            reads,
+            commits: reads.keys.iter().map(|key| Vec::with_capacity(key.writers.len())).collect(),
+            overwritten: vec![
+                SmallVec::new();
+                if has_overwrites { table.len() as usize } else { 0 }
+            ],
+            earlier: Vec::with_capacity(4 * nodes.len()),
+            starts: Vec::with_capacity(nodes.len() + 1),
+            has_lists: false,
+            stale: Vec::new(),
+            has_miss: vec![false; table.len() as usize],
+            work: 4 * nodes.len(),
+            nodes,
+            positions,
+        };
+        for position in 0..round.nodes.len() {
+            round.starts.push(round.earlier.len() as u32);
+            round.add_reads(round.nodes[position], previous);
+            round.add_writes(round.nodes[position], position as u32);
+        }
+        round.starts.push(round.earlier.len() as u32);
+        round.stale.reverse();
+        round
     }
 
-    /// Returns what the next round may rely on. *Requires* that all batches were taken.
-    pub(super) fn finish(self) -> Option<Checked> {
-        let is_visibility_fixed = self.view.level.isolation != Isolation::ParallelSnapshot;
-        is_visibility_fixed
-            .then_some(Checked { positions: self.positions, has_miss: self.has_miss })
+    /// Records what `node` sees directly, and its stale reads. *Requires* the writes of all earlier nodes.
+    fn add_reads(&mut self, node: Node, previous: Option<&Checked>) {
+        for from in self.view.client_predecessors(node) {
+            self.earlier.push(self.positions[from as usize]);
+        }
+        for read in self.reads.reads.get(node) {
+            let source = self.reads.sources(read).last().copied();
+            let position = source.map(|source| self.positions[source as usize]);
+            match position {
+                Some(position) if read.is_direct => self.earlier.push(position),
+                _ => self.has_lists |= position.is_some(),
+            }
+            let commits = &self.commits[read.key as usize];
+            let mut start = commits.len();
+            while start > 0 && Some(commits[start - 1]) > position {
+                start -= 1;
+            }
+            let writers = commits[start..].iter().map(|it| self.nodes[*it as usize]);
+            if start < commits.len() && !previous.is_some_and(|it| it.covers(node, source, writers))
+            {
+                self.stale
+                    .push(StaleRead { read: *read, newer: start as u32..commits.len() as u32 });
+            }
+        }
+    }
+
+    fn add_writes(&mut self, node: Node, position: u32) {
+        for key in self.reads.writes.get(node) {
+            let commits = &mut self.commits[*key as usize];
+            if commits.last() == Some(&position) {
+                continue;
+            }
+            if let (Some(all), Some(last)) =
+                (self.overwritten.get_mut(node as usize), commits.last())
+            {
+                all.push(self.nodes[*last as usize]);
+                self.earlier.push(*last);
+            }
+            commits.push(position);
+        }
+    }
+
+    /// Returns what the next round may rely on, if visibility is the same in every order. *Requires* that all
+    /// batches were taken.
+    pub(super) fn finish(self) -> Checked {
+        Checked { positions: self.positions, has_miss: self.has_miss }
     }
 
     /// Returns the misses of the next batch of stale reads; `None` after the last.
@@ -133,15 +188,14 @@ impl<'a> Round<'a> {
         let masks = self.is_transitive().then(|| self.sweep(&batch, first));
         let mut misses = Vec::new();
         for (bit, stale) in batch.iter().enumerate().rev() {
-            let (reader, source) =
-                (stale.read.txn, self.reads.sources(&stale.read).last().copied());
+            let (read, source) = (stale.read, self.reads.sources(&stale.read).last().copied());
             let is_visible = |position: &&u32| match &masks {
                 Some(masks) => masks[(**position - first) as usize] >> bit & 1 == 1,
                 None => self.sees_directly(stale.read, self.nodes[**position as usize]),
             };
             let visible = self.newer(stale).iter().rev().filter(is_visible).take(MISSES_PER_READ);
             misses.extend(visible.map(|it| Miss {
-                reader,
+                read,
                 source,
                 missed: self.nodes[*it as usize],
             }));
@@ -149,22 +203,22 @@ impl<'a> Round<'a> {
         }
         self.work += masks.map_or(0, |masks| masks.len());
         for miss in &misses {
-            self.has_miss[miss.reader as usize] = true;
+            self.has_miss[miss.read.txn as usize] = true;
         }
         Some(misses)
     }
 
-    /// Returns the transactions through which the reader sees the missed write, and the pairs among them
-    /// that only the order of their writes connects.
-    pub(super) fn path(&mut self, miss: Miss) -> (Vec<Txn>, Vec<(Txn, Txn)>) {
-        let (mut txns, mut overwrites) = (vec![miss.reader, miss.missed], Vec::new());
+    /// Returns the steps between transactions by which the reader sees the missed write, each with whether
+    /// only the order of their writes connects them.
+    pub(super) fn path(&mut self, miss: Miss) -> Vec<(Txn, Txn, bool)> {
+        let reader = miss.read.txn;
         if !self.is_transitive() {
-            return (txns, overwrites);
+            return vec![(miss.missed, reader, false)];
         }
         // Paths with few `ww` edges are preferred, because each may be a choice of the search.
         let (first, mut next) = (self.positions[miss.missed as usize], HashMap::new());
         let (mut queue, mut deferred) =
-            (VecDeque::from([(miss.reader, miss.reader, false)]), VecDeque::new());
+            (VecDeque::from([(reader, reader, false)]), VecDeque::new());
         while !next.contains_key(&miss.missed) {
             let edge = queue.pop_front().or_else(|| deferred.pop_front());
             let (node, to, is_overwrite) = edge.expect("the sweep found a path");
@@ -176,14 +230,15 @@ impl<'a> Round<'a> {
                 deferred.extend(self.overwritten(node).map(|from| (from, node, true)));
             }
         }
-        let mut node = miss.missed;
-        while node != miss.reader {
+        let (mut path, mut from, mut node) = (Vec::new(), miss.missed, miss.missed);
+        while node != reader {
             let (to, is_overwrite) = next[&node];
-            txns.extend(self.view.graph.is_transaction(to).then_some(to));
-            overwrites.extend(is_overwrite.then_some((node, to)));
+            if self.view.graph.is_transaction(to) {
+                path.push((std::mem::replace(&mut from, to), to, is_overwrite));
+            }
             node = to;
         }
-        (txns, overwrites)
+        path
     }
 
     fn is_transitive(&self) -> bool {
@@ -191,13 +246,13 @@ impl<'a> Round<'a> {
     }
 
     fn newer(&self, stale: &StaleRead) -> &[u32] {
-        &self.commits[stale.read.key as usize][stale.newer.clone()]
+        &self.commits[stale.read.key as usize][stale.newer.start as usize..stale.newer.end as usize]
     }
 
     fn sees_directly(&self, read: Read, writer: Txn) -> bool {
         let is_atomic = self.view.level.isolation == Isolation::ReadAtomic;
         let mut reads =
-            self.reads.of_txn(read.txn).iter().filter(|it| is_atomic || it.step < read.step);
+            self.reads.reads.get(read.txn).iter().filter(|it| is_atomic || it.step < read.step);
         reads.any(|it| self.reads.sources(it).contains(&writer))
             || is_atomic
                 && self
@@ -225,9 +280,18 @@ impl<'a> Round<'a> {
             while let Some((_, bit)) = ends.pop_if(|(end, _)| *end as usize >= at) {
                 active &= !(1 << bit);
             }
-            let (node, mask) = (self.nodes[first as usize + at], masks[at] & active);
-            if mask != 0 {
-                let earlier = self.observed(node, first).chain(self.overwritten(node));
+            let (position, mask) = (first as usize + at, masks[at] & active);
+            if mask == 0 {
+                continue;
+            }
+            let direct = self.starts[position] as usize..self.starts[position + 1] as usize;
+            for earlier in &self.earlier[direct] {
+                if let Some(earlier) = earlier.checked_sub(first) {
+                    masks[earlier as usize] |= mask;
+                }
+            }
+            if self.has_lists {
+                let earlier = self.observed(self.nodes[position], first);
                 earlier.filter_map(index).for_each(|earlier| masks[earlier] |= mask);
             }
         }
@@ -237,7 +301,7 @@ impl<'a> Round<'a> {
     /// Returns the nodes that `node` read from or follows in the order of clients. Those before position
     /// `first` may be left out.
     fn observed(&self, node: Node, first: u32) -> impl Iterator<Item = Node> {
-        self.view.client_predecessors(node).chain(self.reads.of_txn(node).iter().flat_map(
+        self.view.client_predecessors(node).chain(self.reads.reads.get(node).iter().flat_map(
             move |read| {
                 let sources = self.reads.sources(read).iter().rev().copied();
                 sources.take_while(move |source| self.positions[*source as usize] >= first)
@@ -248,21 +312,4 @@ impl<'a> Round<'a> {
     fn overwritten(&self, node: Node) -> impl Iterator<Item = Txn> {
         self.overwritten.get(node as usize).into_iter().flatten().copied()
     }
-}
-
-/// Returns the sorted positions of the writers of `key`, and its stale reads.
-fn stale_reads(reads: &ReadsFrom, key: &KeyReads, positions: &[u32]) -> (Vec<u32>, Vec<StaleRead>) {
-    let position = |txn: &Txn| positions[*txn as usize];
-    let mut commits: Vec<u32> =
-        key.writers.iter().map(position).filter(|it| *it != ABSENT).collect();
-    commits.sort_unstable();
-    commits.dedup();
-    let stale = key.reads.iter().filter_map(|read| {
-        let (source, reader) = (reads.sources(read).last().map(position), position(&read.txn));
-        let start = source.map_or(0, |source| commits.partition_point(|it| *it <= source));
-        let newer = || start..commits.partition_point(|it| *it < reader);
-        (*commits.get(start)? < reader).then(|| StaleRead { read: *read, newer: newer() })
-    });
-    let stale = stale.collect();
-    (commits, stale)
 }

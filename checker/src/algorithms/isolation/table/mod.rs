@@ -141,8 +141,8 @@ pub(crate) struct Table<'l> {
     pub(crate) unchecked: Option<String>,
     /// Whether any level is decided whose view has `rw` edges.
     pub(super) needs_anti_dependencies: bool,
-    /// Whether an ambiguous read is attributed to its likeliest write. Anomalies then prove nothing.
-    pub(super) guesses_sources: bool,
+    /// Whether the initial values are a guess. Anomalies then prove nothing.
+    pub(super) is_guess: bool,
 }
 
 impl<'l> Table<'l> {
@@ -163,7 +163,7 @@ impl<'l> Table<'l> {
             parser,
             unchecked: None,
             needs_anti_dependencies: true,
-            guesses_sources: false,
+            is_guess: false,
         }
     }
 
@@ -175,6 +175,14 @@ impl<'l> Table<'l> {
         })
     }
 
+    /// Returns a copy in which no register began with a value that is also written, if some may have.
+    pub(super) fn with_guessed_initial(&self) -> Option<Table<'l>> {
+        let mut guess =
+            self.keys.iter().any(|it| !it.maybe_initial.is_empty()).then(|| self.clone())?;
+        guess.keys.iter_mut().for_each(|key| key.maybe_initial.clear());
+        Some(Table { is_guess: true, ..guess })
+    }
+
     /// Removes `reads`, which must be in the order of the key's steps, from the key at `index`.
     pub(super) fn remove_reads(&mut self, index: usize, reads: &[Access]) {
         let mut reads = reads.iter().map(|read| (read.txn, read.step)).peekable();
@@ -184,19 +192,14 @@ impl<'l> Table<'l> {
     /// Returns the table of `txns` alone, which must ascend. Reads keep only what these wrote. If the
     /// whole table has an execution, then so has every part.
     ///
-    /// *Requires* that ambiguous reads were removed, because a part may have only one of their writes.
-    pub(super) fn part(&self, txns: &[Txn]) -> Table<'l> {
+    /// *Requires* that ambiguous reads were removed, because a part may have only one of their writes. It
+    /// gets those in `restored` back, each with the index of its key.
+    pub(super) fn part(&self, txns: &[Txn], restored: &[(usize, Access)]) -> Table<'l> {
         let entries = txns.iter().map(|txn| self.number(*txn)).collect();
         let mut part = Table::without_keys(self.ledger, entries, self.parser.clone());
         for (txn, original) in (0..).zip(txns) {
             for key in self.shared_keys(*original, *original) {
-                let id = (key.database, key.name);
-                let new = || Key {
-                    is_list: key.is_list,
-                    ..Key::new(id, key.initial, Unwritten::Elsewhere)
-                };
-                let index = part.index(id, new);
-                let accesses = &mut part.keys[index].accesses;
+                let accesses = part.accesses_like(key);
                 if accesses.last().is_none_or(|last| last.txn != txn) {
                     accesses.extend(
                         key.steps_of(*original)
@@ -207,7 +210,22 @@ impl<'l> Table<'l> {
                 }
             }
         }
+        for (key, read) in restored {
+            let txn = txns.partition_point(|txn| *txn < read.txn) as Txn;
+            let accesses = part.accesses_like(&self.keys[*key]);
+            let at = accesses.partition_point(|it| (it.txn, it.step) < (txn, read.step));
+            accesses.insert(at, Access { txn, ..*read });
+        }
         part
+    }
+
+    /// Returns the steps on the key of this part that stands for `key`, which is added if necessary.
+    fn accesses_like(&mut self, key: &Key) -> &mut Vec<Access> {
+        let id = (key.database, key.name);
+        let new =
+            || Key { is_list: key.is_list, ..Key::new(id, key.initial, Unwritten::Elsewhere) };
+        let index = self.index(id, new);
+        &mut self.keys[index].accesses
     }
 
     /// Whether `access` is a read whose version number names a write of none of `txns`. One of them may have

@@ -5,6 +5,8 @@
 //!
 //! Source: Kingsbury and Alvaro, "Elle", VLDB 2020, §3 and §4.3 (traceable objects).
 
+mod repeated_elements;
+
 use std::borrow::Cow;
 
 use hashbrown::HashSet;
@@ -66,7 +68,8 @@ pub(super) fn infer(table: &Table<'_>, key: &Key) -> Result<Versions, String> {
         list.versions.doubt =
             Some(Reason::UnsupportedOperation.because("it was read as a set, which has no order"));
     }
-    reads.retain(|read| list.is_unambiguous(key, read) && list.shows_own_appends(read));
+    let ambiguous: Vec<_> = reads.extract_if(.., |read| list.is_ambiguous(read)).collect();
+    reads.retain(|read| list.shows_own_appends(read));
     let reads = list.vetted(reads);
     let longest = longest(&reads);
     list.add_versions(longest);
@@ -74,6 +77,9 @@ pub(super) fn infer(table: &Table<'_>, key: &Key) -> Result<Versions, String> {
         if longest.is_some_and(|longest| list.is_compatible(read, longest)) {
             list.add_reader(read);
         }
+    }
+    if !ambiguous.is_empty() {
+        list.add_ambiguous(key, reads, &ambiguous);
     }
     Ok(list.versions)
 }
@@ -103,13 +109,9 @@ fn longest<'r, 'a>(reads: &'r [Read<'a>]) -> Option<&'r Read<'a>> {
 }
 
 impl List<'_> {
-    /// Whether each element of `read` was appended at most once. Records the read as ambiguous if not.
-    fn is_unambiguous(&mut self, key: &Key, read: &Read<'_>) -> bool {
-        let repeated = read.elements.iter().find(|element| self.appends.is_repeated(**element));
-        if let Some(element) = repeated {
-            self.versions.add_ambiguous(self.table, key, read.access, *element);
-        }
-        repeated.is_none()
+    /// Whether an element of `read` was appended several times.
+    fn is_ambiguous(&self, read: &Read<'_>) -> bool {
+        self.appends.has_repeats() && read.elements.iter().any(|it| self.appends.is_repeated(*it))
     }
 
     /// Whether `read` ends with what its transaction has appended so far. Reports it if not.
@@ -181,7 +183,8 @@ impl List<'_> {
                 }
             };
             let writer = append.access.txn;
-            if !seen.insert(element) {
+            let is_unique = !self.appends.is_repeated(element);
+            if !seen.insert(element) && is_unique {
                 self.versions.report(misread(MisreadKind::Duplicate).with([writer]));
                 return None;
             }
@@ -190,7 +193,9 @@ impl List<'_> {
                 aborted = Some((element, writer));
                 continue;
             }
-            if let Some((dirty, failed)) = aborted.filter(|_| self.table.entry(writer).is_ok()) {
+            if is_unique
+                && let Some((dirty, failed)) = aborted.filter(|_| self.table.entry(writer).is_ok())
+            {
                 let misread = read.misread(MisreadKind::DirtyUpdate).about(dirty, element);
                 self.versions.report(misread.with([failed, writer]));
             }
@@ -237,7 +242,8 @@ impl List<'_> {
         let writers =
             [own, other].map(|element| self.appends.find(element).map(|it| it.access.txn));
         let writers = writers.into_iter().flatten();
-        let are_committed = writers.clone().all(|writer| self.table.entry(writer).is_ok());
+        let are_committed = writers.clone().all(|writer| self.table.entry(writer).is_ok())
+            && !self.may_show_rollback([read, longest]);
         let kind = if are_committed {
             MisreadKind::Incompatible
         } else {

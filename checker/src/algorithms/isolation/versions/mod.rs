@@ -1,7 +1,7 @@
 //! What the steps on one key reveal: its versions, their readers, and which follows which.
 //!
-//! A read names the transaction that it saw if only one wrote its value. Any other read is *ambiguous*
-//! and left out, which can hide an anomaly but never causes one.
+//! A read names the transaction that it saw if only one wrote its value. Any other read is *ambiguous*. It is
+//! left out of the versions, which can hide an anomaly but never causes one, and is kept for the search.
 //!
 //! A transaction of unknown outcome is treated as committed. That raises no false alarm: unless some
 //! read shows one of its writes, no version follows one of its own, so no cycle passes through it.
@@ -13,10 +13,11 @@ mod writes;
 
 use smallvec::SmallVec;
 
+pub(super) use self::repeated::{INITIAL, Repeated};
+use super::ambiguity::AmbiguousList;
 use super::misread::{Misread, MisreadKind};
 use super::table::{Access, Key, Table, Txn};
 use crate::gaps::reason::{Reason, Undecided};
-use crate::histories::prose::steps::shown;
 use crate::ledger::Datum;
 use crate::level::ClientOrder;
 
@@ -95,8 +96,14 @@ pub(super) struct Versions {
     pub(super) doubt: Option<Undecided>,
     /// Each read that shows a version of another transaction, with the index of that version.
     pub(super) reads: Vec<(Access, usize)>,
-    /// The reads that several writes could explain.
-    pub(super) ambiguous: Vec<Access>,
+    /// The reads that name no version, because several writes could explain them.
+    pub(super) omitted: Vec<Access>,
+    /// For a register with such reads, its writes, and these reads, each with whether its transaction writes.
+    pub(super) register: Option<Box<(Repeated, Vec<(Access, bool)>)>>,
+    /// For a list with such reads, what they show, unless that rules out read committed.
+    pub(super) list: Option<Box<AmbiguousList>>,
+    /// Whether such a read of a list may show elements that were rolled back.
+    pub(super) may_be_dirty: bool,
 }
 
 impl Versions {
@@ -119,21 +126,6 @@ impl Versions {
         };
         versions.doubt = key.doubt.clone().or(versions.doubt);
         versions
-    }
-
-    /// Leaves out `read`, because `key` can have got `value` in several ways.
-    fn add_ambiguous(&mut self, table: &Table<'_>, key: &Key, read: &Access, value: Datum) {
-        self.ambiguous.push(*read);
-        self.doubt.get_or_insert_with(|| {
-            let text = shown(&table.ledger.value(value));
-            if key.maybe_initial.binary_search(&value).is_ok() {
-                Reason::InitialValue.because(format!("it may have held {text} before that was written; pass --initial {text} if all keys started with that value, or --initial nil"))
-            } else if value == key.initial {
-                Reason::AmbiguousWriter.because(format!("it is written with its initial value {text}, so a read does not show which it saw"))
-            } else {
-                Reason::AmbiguousWriter.because(format!("it gets the value {text} twice, so a read does not show which write it saw"))
-            }
-        });
     }
 
     fn report(&mut self, misread: Misread) {

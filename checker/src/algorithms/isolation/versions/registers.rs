@@ -13,18 +13,25 @@ use super::{Basis, Succession, Version, Versions};
 use crate::algorithms::isolation::misread::{Misread, MisreadKind};
 use crate::algorithms::isolation::step::Action;
 use crate::algorithms::isolation::table::{Access, Key, Table, Txn, Unwritten};
+use crate::gaps::reason::Reason;
+use crate::histories::prose::steps::shown;
 use crate::ledger::Datum;
 use crate::level::ClientOrder;
 
 /// How many writes of a repeated value a counterexample lists.
 const WRITERS_SHOWN: usize = 6;
 
+/// The most successors in real time of one use of a version.
+const SUCCESSORS_PER_USE: usize = 8;
+
 struct Register<'a> {
     table: &'a Table<'a>,
     key: &'a Key,
     writes: Writes,
     /// Built for the first read that several writes could explain.
-    repeated: Option<Repeated<'a>>,
+    repeated: Option<Repeated>,
+    /// The ambiguous reads, each with whether its transaction writes the register.
+    ambiguous: Vec<(Access, bool)>,
     versions: Versions,
     /// Each transaction with a version that it read or wrote, except the initial one.
     uses: Vec<(Txn, usize)>,
@@ -33,9 +40,14 @@ struct Register<'a> {
 /// Infers the versions of the register `key`.
 pub(super) fn infer(table: &Table<'_>, key: &Key, needs_anti_dependencies: bool) -> Versions {
     let (writes, versions) = (Writes::of(table, key), Versions::default());
-    let mut register = Register { table, key, writes, repeated: None, versions, uses: Vec::new() };
+    let (ambiguous, uses) = (Vec::new(), Vec::new());
+    let mut register = Register { table, key, writes, repeated: None, ambiguous, versions, uses };
     register.versions.reads.reserve(key.accesses.len() - register.writes.all.len());
     register.add_versions();
+    if needs_anti_dependencies {
+        let initial = |later| Succession { earlier: 0, later, basis: Basis::Initial };
+        register.versions.successions.extend((1..register.versions.all.len()).map(initial));
+    }
     let mut next = 1;
     for steps in key.by_transaction() {
         let has_version =
@@ -53,7 +65,9 @@ pub(super) fn infer(table: &Table<'_>, key: &Key, needs_anti_dependencies: bool)
             register.order_by_real_time();
         }
     }
-    let mut versions = register.versions;
+    let Register { mut versions, repeated, ambiguous, .. } = register;
+    versions.register =
+        repeated.filter(|_| !ambiguous.is_empty()).map(|it| Box::new((it, ambiguous)));
     // Of several bases for one pair, the one that needs the least is kept.
     let all = &mut versions.successions;
     all.sort_by_key(|it| (it.earlier, it.later, it.basis.order(), !it.basis.orders_writers()));
@@ -72,13 +86,12 @@ impl Register<'_> {
             let later = versions.all.len();
             write.version = Some(later);
             versions.all.push(Version::new(Some(write.access.txn), write.access.value));
-            versions.successions.push(Succession { earlier: 0, later, basis: Basis::Initial });
         }
     }
 
     /// Adds the steps of one transaction, which wrote the version `written`.
     fn add_steps(&mut self, steps: &[Access], written: Option<usize>) {
-        let (mut own, ambiguous) = (None, self.versions.ambiguous.len());
+        let (mut own, omitted) = (None, self.versions.omitted.len());
         for step in steps {
             match (step.action, own) {
                 (Action::Read, None) => {
@@ -98,7 +111,10 @@ impl Register<'_> {
             }
         }
         self.uses.extend(written.map(|index| (steps[0].txn, index)));
-        if self.versions.ambiguous.len() > ambiguous {
+        if self.versions.omitted.len() > omitted {
+            let reads = self.versions.omitted[omitted..].iter();
+            let reads = reads.filter(|it| self.key.maybe_initial.binary_search(&it.value).is_err());
+            self.ambiguous.extend(reads.map(|read| (*read, written.is_some())));
             self.compare_values(steps);
         }
     }
@@ -120,6 +136,15 @@ impl Register<'_> {
 
     /// Returns the version that `read` returned, or records why it names none of another transaction.
     fn version_read(&mut self, read: &Access) -> Option<usize> {
+        if !self.writes.has_repeats()
+            && read.value != self.key.initial
+            && self.key.maybe_initial.is_empty()
+            && let Some(write) = self.writes.find(read.value)
+            && write.version.is_some()
+            && write.access.txn != read.txn
+        {
+            return write.version;
+        }
         let mut others = self.writes.find_all(read.value).filter(|it| it.access.txn != read.txn);
         let writes = [others.next().copied(), others.next().copied()];
         drop(others);
@@ -156,22 +181,33 @@ impl Register<'_> {
     fn repeated_version_read(&mut self, read: &Access) -> Option<usize> {
         let repeated =
             self.repeated.get_or_insert_with(|| Repeated::of(self.table, self.key, &self.writes));
-        let guess = || self.table.guesses_sources.then(|| repeated.likely_version(read))?;
-        if let Some(version) = repeated.numbered_version(read).or_else(guess) {
+        if let Some(version) = repeated.numbered_version(self.table, read) {
             return Some(version);
         }
-        if let Some(overwrite) = repeated.missed_write(read) {
+        if let Some((writer, value)) = repeated.missed_write(self.table, read) {
             let misread = Misread::new(MisreadKind::Stale, read.txn, read.value);
-            let misread = misread.about(read.value, overwrite.value).with([overwrite.txn]);
+            let misread = misread.about(read.value, value).with([writer]);
             self.versions.report(misread.with(self.writers(read.value)));
         }
-        self.versions.add_ambiguous(self.table, self.key, read, read.value);
+        self.versions.omitted.push(*read);
+        if self.key.maybe_initial.binary_search(&read.value).is_ok() {
+            self.versions.doubt.get_or_insert_with(|| {
+                let text = shown(&self.table.ledger.value(read.value));
+                Reason::InitialValue.because(format!(
+                    "it may have held {text} before that was written; pass --initial {text} if all keys \
+                     started with that value, or --initial nil"
+                ))
+            });
+        }
         None
     }
 
     /// Orders the versions that the store has numbered, in a reply to their write or else to a read.
     /// Returns whether that orders all of them.
     fn order_by_given_versions(&mut self) -> bool {
+        if !self.key.accesses.iter().any(|access| access.has_version) {
+            return self.versions.all.len() == 1;
+        }
         let writes =
             self.writes.all.iter().filter_map(|write| Some((&write.access, write.version?)));
         let is_unique = |value| {
@@ -225,18 +261,30 @@ impl Register<'_> {
 
     /// Orders each use after those that had been acknowledged when it began. A use is skipped if a
     /// later one of them began after it, because the order then follows from that of the later one.
+    ///
+    /// With many clients that would still be too many. So a use gets only its first few successors, and the
+    /// one that ends first. Fewer edges leave more to the search, and change no verdict.
     fn order_by_real_time(&mut self) {
         let (table, uses) = (self.table, self.uses.clone());
         let entry = |used: &(Txn, usize)| table.entry(used.0);
         let mut ends: Vec<_> = uses.iter().filter(|used| entry(used).is_ok()).copied().collect();
         ends.sort_by_key(|used| entry(used).completed);
-        let (mut ends, mut latest) = (ends.into_iter().peekable(), Vec::new());
-        for second in uses {
-            while let Some(ended) = ends.next_if(|first| entry(first).precedes(entry(&second))) {
-                latest.retain(|first| !entry(first).precedes(entry(&ended)));
-                latest.push(ended);
+        // Of the ends, `skipped..ended` have no acknowledged successor, and `full..ended` room for more.
+        let (mut skipped, mut full, mut ended, mut ended_at) = (0, 0, 0, Vec::new());
+        for (index, second) in uses.into_iter().enumerate() {
+            while let Some(end) = ends.get(ended).filter(|it| entry(it).precedes(entry(&second))) {
+                while entry(&ends[skipped]).precedes(entry(end)) {
+                    if skipped < full {
+                        self.order_uses(ClientOrder::RealTime, ends[skipped], *end);
+                    }
+                    skipped += 1;
+                }
+                ended_at.push(index);
+                ended += 1;
             }
-            for first in &latest {
+            full +=
+                ended_at[full..].iter().take_while(|at| **at + SUCCESSORS_PER_USE <= index).count();
+            for first in &ends[skipped.max(full)..ended] {
                 self.order_uses(ClientOrder::RealTime, *first, second);
             }
         }

@@ -64,6 +64,16 @@ impl Writes {
         indexes.iter().map(|index| &self.all[*index])
     }
 
+    /// Returns the write of a repeated `value` at `index` of [`Writes::find_all`].
+    pub(super) fn find_nth(&self, value: Datum, index: usize) -> Option<&Write> {
+        Some(&self.all[*self.repeated.get(&value)?.get(index)?])
+    }
+
+    /// Whether any value has several writes.
+    pub(super) fn has_repeats(&self) -> bool {
+        !self.repeated.is_empty()
+    }
+
     /// Whether `value` has several writes that did not fail.
     pub(super) fn is_repeated(&self, value: Datum) -> bool {
         self.repeated.get(&value).is_some_and(|indexes| !self.all[indexes[1]].has_failed)
