@@ -14,6 +14,7 @@
 //! | `operations` | 2000 | the smaller size |
 //! | `random` | 6 | the number of random shapes for each check, or `all` for every shape |
 //! | `show` | 40 | the number of cells to print |
+//! | `schism` | | a program whose `run`, `report`, `logs`, `merge`, `shrink` and planning are measured too |
 //! | `keep` | | a directory in which to keep the histories |
 //!
 //! `check CHECK FILE` checks any file, where CHECK is `inferred`, properties, or `model:NAME`.
@@ -22,6 +23,7 @@
 #![expect(clippy::unwrap_used, reason = "a benchmark stops at the first error")]
 
 mod check;
+mod commands;
 mod history;
 mod models;
 #[expect(dead_code, reason = "other benchmarks use the rest")]
@@ -45,7 +47,7 @@ use self::models::{MODELS, Model};
 use self::report::{Cell, Cost};
 use self::shape::Shape;
 
-const OPTIONS: [&str; 5] = ["seed", "operations", "random", "show", "keep"];
+const OPTIONS: [&str; 6] = ["schism", "seed", "operations", "random", "show", "keep"];
 
 /// The larger history is left out if the smaller took longer than this.
 const SMALL_SECONDS_MAX: f64 = 1.0;
@@ -82,6 +84,9 @@ fn main() {
             });
             cells.extend(shapes.map(|shape| arguments.measure(model, check, &job, shape)));
         }
+    }
+    if let Some(program) = arguments.options.get("schism") {
+        cells.extend(commands::measure(Path::new(program)));
     }
     report::print(&cells, arguments.number("show", 40) as usize);
 }
