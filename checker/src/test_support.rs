@@ -2,6 +2,7 @@
 //!
 //! Tests inside the library would compile it a second time.
 
+pub use crate::algorithms::linearizability::test_support::*;
 pub use crate::algorithms::orders::graph::Graph;
 pub use crate::algorithms::orders::interleaving::writers::last_until;
 pub use crate::format::test_support::*;

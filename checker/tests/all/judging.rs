@@ -81,7 +81,7 @@ fn a_search_out_of_configurations_is_unknown_and_says_where() {
     let small = Budget { configurations: 20, ..Budget::default() };
     let finding = Linearizability::register("r").within(small).check(&repeated(0));
     assert_eq!(finding.verdict(), Verdict::Unknown);
-    insta::assert_snapshot!(finding.summary_with_reasons(), @"1 key, 400 operations: 0 linearizable, 1 unknown (r:1: the search gave up after 20 configurations; linearizable up to line 32); 1 key by search of 21 configurations [reason: search-limit]");
+    insta::assert_snapshot!(finding.summary_with_reasons(), @"1 key, 400 operations: 0 linearizable, 1 unknown (r:1: the search gave up after 20 configurations; linearizable up to line 92); 1 key by search of 21 configurations [reason: search-limit]");
     assert_eq!(Linearizability::register("r").check(&repeated(0)).verdict(), Verdict::Valid);
 }
 

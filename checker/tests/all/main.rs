@@ -43,6 +43,8 @@ mod reading;
 #[cfg(test)]
 mod recorded;
 #[cfg(test)]
+mod repeated_values;
+#[cfg(test)]
 mod scale;
 #[cfg(test)]
 mod search;

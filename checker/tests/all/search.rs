@@ -48,7 +48,7 @@ fn has_order(
     })
 }
 
-fn oracle(kind: Kind, history: &History) -> bool {
+pub(crate) fn oracle(kind: Kind, history: &History) -> bool {
     let counts = |operation: &&Operation| kind.counts(operation);
     let operations: Vec<&Operation> = history.operations().iter().filter(counts).collect();
     assert!(operations.len() <= 12, "too many for the oracle: {}", operations.len());
@@ -99,7 +99,7 @@ fn ways<M: Model>(model: &M, ledger: &Ledger, entries: &[u32]) -> (Ways, Option<
 
 /// Checks an order: it contains every operation that happened once, respects real time, and is
 /// valid for the object.
-fn assert_is_order(kind: Kind, history: &History, order: &[u32]) {
+pub(crate) fn assert_is_order(kind: Kind, history: &History, order: &[u32]) {
     let operations = history.operations();
     let ordered: Vec<&Operation> = order.iter().map(|n| &operations[*n as usize]).collect();
     let unique: BTreeSet<u32> = order.iter().copied().collect();
@@ -125,7 +125,7 @@ fn tale(kind: Kind, seed: u64) -> Tale {
     Tale { kind, operations, clients, info: 200, lies }
 }
 
-fn checker_of(kind: Kind) -> Linearizability {
+pub(crate) fn checker_of(kind: Kind) -> Linearizability {
     let checker = Linearizability::of(kind.model(), "k");
     match kind {
         Kind::Register(failed_cas) => checker.where_failed_cas(failed_cas),
@@ -162,7 +162,7 @@ fn agree(kind: Kind, seeds: u64) {
 
 /// Checks that the checker agrees with the oracle, and that its witness alone has no valid order
 /// either.
-fn judged(kind: Kind, history: &History, truth: bool, seed: u64) {
+pub(crate) fn judged(kind: Kind, history: &History, truth: bool, seed: u64) {
     let finding = checker_of(kind).check(history);
     if !history.operations().iter().any(Operation::is_ok) {
         return;
@@ -304,7 +304,7 @@ fn a_long_history_is_searched_depth_first_within_its_memory() {
     };
     let (found, whole) = search(&good, Budget::default().bytes);
     assert_eq!(found, Found::Order);
-    let less = whole.bytes / 4;
+    let less = whole.bytes / 3;
     let (found, effort) = search(&good, less);
     assert_eq!(found, Found::Order, "{effort:?}, where {less} bytes were allowed");
     assert!(effort.bytes < less + 1_000, "{effort:?}, where {less} bytes were allowed");

@@ -7,6 +7,9 @@
 //! The result is small enough to recognise a named anomaly ([`Explained::named`]). A witness
 //! without a name comes with a report of how far its best order gets.
 
+use hashbrown::HashSet;
+
+use super::backjumping::Accesses;
 use crate::AnomalyKind;
 use crate::finding::Anomaly;
 use crate::histories::prose::{LabelledOperations, enumerate};
@@ -34,6 +37,16 @@ pub(crate) trait Explained: Model {
     /// is needed.
     fn is_decided_without_search(&self, _all: &[Interval<Self::Call>]) -> bool {
         false
+    }
+
+    /// Converts `calls` for the search by backjumping, if that supports the model.
+    fn accesses(&self, _calls: &[Interval<Self::Call>]) -> Option<Accesses> {
+        None
+    }
+
+    /// Returns an update that leaves what `update` leaves, and requires no more of the state.
+    fn relaxed(&self, update: &Self::Call) -> Self::Call {
+        update.clone()
     }
 
     /// Returns the named anomaly that a minimal witness shows, if its pattern has a name.
@@ -80,8 +93,21 @@ pub(crate) fn explain<M: Explained>(
     stuck: &Stuck<M::State>,
     budget: &Budget,
 ) -> Anomaly {
-    let prefix = shortest_failing_prefix(model, intervals, stuck.line, budget);
-    let places: Vec<usize> = (0..prefix.len()).collect();
+    explain_without(model, ledger, intervals, &HashSet::new(), stuck, budget)
+}
+
+/// Explains like [`explain`], if `intervals` have no valid order even without the entries
+/// `left_out`. These are never part of the witness.
+pub(crate) fn explain_without<M: Explained>(
+    model: &M,
+    ledger: &Ledger,
+    intervals: &[Interval<M::Call>],
+    left_out: &HashSet<u32>,
+    stuck: &Stuck<M::State>,
+    budget: &Budget,
+) -> Anomaly {
+    let prefix = shortest_failing_prefix(model, intervals, left_out, stuck.line, budget);
+    let places = indexes_without(&prefix, left_out);
     // All searches of one explanation share one budget. When it is spent, the witness stays larger.
     let (mut meter, mut minimal) = (Meter::default(), true);
     let kept = shrink::minimal(&places, |kept| {
@@ -106,12 +132,18 @@ pub(crate) fn explain<M: Explained>(
     model.named(&witness).unwrap_or_else(|| unnamed(&model, &witness, &stuck, minimal))
 }
 
+/// Returns the indexes of the `intervals` whose entries are not `left_out`.
+pub(super) fn indexes_without<C>(intervals: &[Interval<C>], left_out: &HashSet<u32>) -> Vec<usize> {
+    (0..intervals.len()).filter(|at| !left_out.contains(&intervals[*at].entry)).collect()
+}
+
 /// Returns the shortest prefix of `intervals` that has no valid order. It can end after `line`,
 /// where the search stopped, because the search drops an order as soon as it contradicts a later
 /// reply.
 fn shortest_failing_prefix<M: Model>(
     model: &M,
     intervals: &[Interval<M::Call>],
+    left_out: &HashSet<u32>,
     line: u32,
     budget: &Budget,
 ) -> Vec<Interval<M::Call>> {
@@ -121,8 +153,7 @@ fn shortest_failing_prefix<M: Model>(
     let mut meter = Meter::default();
     let has_order = |line: &u32| {
         let prefix = up_to(model, intervals, *line);
-        let places: Vec<usize> = (0..prefix.len()).collect();
-        let (model, part) = model.part(&prefix, &places);
+        let (model, part) = model.part(&prefix, &indexes_without(&prefix, left_out));
         metered(&model, &observed(&model, part), budget, &mut meter) == Found::Order
     };
     let earliest = lines.get(gallop(&lines, has_order)).or(lines.last());

@@ -1,6 +1,8 @@
 //! Linearizability and staleness of a single object: models, algorithms and explanations.
 
+pub(crate) mod backjumping;
 pub(crate) mod custom;
+pub(crate) mod decision;
 pub(crate) mod explanation;
 pub(crate) mod fifo;
 pub(crate) mod grow_only;
@@ -11,4 +13,6 @@ pub(crate) mod origin;
 pub mod pbs;
 pub mod search;
 pub(crate) mod set_pattern;
+pub(crate) mod test_support;
+pub(crate) mod window;
 pub mod zones;

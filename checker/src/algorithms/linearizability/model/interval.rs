@@ -2,17 +2,16 @@
 //!
 //! Only calls that a model must explain become intervals. These are left out, because a valid order
 //! with them exists exactly if one without them does: operations that did not happen; reads without
-//! a reply; and unanswered updates whose value no operation that ended later shows (they may never
-//! have happened).
+//! a reply; and unanswered updates that no operation can have observed (they may never have
+//! happened).
 //!
-//! An acknowledged update whose value no operation shows did happen, but its value does not matter.
+//! An acknowledged update that no operation can have observed did happen, but its value does not matter.
 //! A model may replace all such updates by one placeholder ([`Model::unseen`]), which makes them
 //! interchangeable.
 
-use hashbrown::HashMap;
-
-use crate::ledger::{Datum, Entry, Ledger};
-use crate::model::{Model, Shown};
+use crate::ledger::{Entry, Ledger};
+use crate::model::Model;
+use crate::model::sights::Sights;
 
 /// A call with the interval of real time in which it took effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +30,11 @@ impl<C> Interval<C> {
     /// Whether the call must have taken effect.
     pub fn is_certain(&self) -> bool {
         self.returned != Entry::NEVER
+    }
+
+    /// Returns the call with the lines of its invocation and its return.
+    pub(super) fn span(&self) -> (&C, u32, u32) {
+        (&self.call, self.invoked, self.returned)
     }
 
     /// Builds the interval of operation `entry` in `ledger`; `call` is its call in a model.
@@ -80,52 +84,14 @@ pub(crate) fn observed<M: Model>(
     mut intervals: Vec<Interval<M::Call>>,
 ) -> Vec<Interval<M::Call>> {
     intervals.retain(|interval| interval.is_certain() || !model.is_read(&interval.call));
-    let sights = Sights::of(model, intervals.iter());
+    let sights = Sights::of(model, intervals.iter().map(Interval::span));
     intervals.retain_mut(|interval| {
         let Some(value) = model.written(&interval.call) else { return true };
-        let seen = sights.last(value) > interval.invoked;
+        let seen = sights.may_see(value, interval.invoked, interval.returned);
         if !seen && interval.is_certain() {
             interval.call = model.unseen(&interval.call);
         }
         seen || interval.is_certain()
     });
     intervals
-}
-
-/// The last line at which each value was shown.
-pub(crate) struct Sights {
-    by_value: HashMap<Datum, u32>,
-    /// The last line at which a call that depends on every value ended.
-    of_all: u32,
-}
-
-impl Sights {
-    /// Collects what `intervals` show. Calls that may never have happened count as showing their
-    /// values until the end of the history.
-    pub(crate) fn of<'i, M: Model>(
-        model: &M,
-        intervals: impl Iterator<Item = &'i Interval<M::Call>>,
-    ) -> Sights
-    where
-        M::Call: 'i,
-    {
-        let mut sights = Sights { by_value: HashMap::new(), of_all: 0 };
-        for interval in intervals {
-            match model.shown(&interval.call) {
-                Shown::All => sights.of_all = sights.of_all.max(interval.returned),
-                Shown::Values(values) => {
-                    for value in values {
-                        let last = sights.by_value.entry(value).or_default();
-                        *last = interval.returned.max(*last);
-                    }
-                }
-            }
-        }
-        sights
-    }
-
-    /// Returns the line at which `value` was last shown; zero if it never was.
-    pub(crate) fn last(&self, value: Datum) -> u32 {
-        self.by_value.get(&value).copied().unwrap_or_default().max(self.of_all)
-    }
 }

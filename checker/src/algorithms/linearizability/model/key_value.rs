@@ -76,7 +76,9 @@ impl KeyValue {
             } else {
                 let one = std::slice::from_ref(&reply);
                 let pieces = ledger.words().members(reply).unwrap_or(one);
-                places.insert(reply, texts.path(pieces));
+                // No update writes nil, and in a call it stands for pieces that no reply shows.
+                let has_nil = pieces.contains(&Datum::Nil);
+                places.insert(reply, if has_nil { UNREAD } else { texts.path(pieces) });
             }
         }
         for (text, node) in pieces.read(&mut told, &mut texts) {
@@ -95,6 +97,11 @@ impl KeyValue {
         (node != UNREAD).then(|| self.texts.pieces(node))
     }
 
+    /// Returns the tree of the values that were read.
+    pub(crate) fn texts(&self) -> &Texts {
+        &self.texts
+    }
+
     /// Returns the node after appending `piece` to `node`.
     fn append(&self, node: Node, piece: Datum) -> Option<Node> {
         let child = if node == UNREAD { UNREAD } else { self.texts.child(node, piece) };
@@ -102,7 +109,7 @@ impl KeyValue {
     }
 
     /// Whether `piece` must be in the position in which a reply shows it.
-    fn must_show(&self, piece: Datum) -> bool {
+    pub(crate) fn must_show(&self, piece: Datum) -> bool {
         self.written.times.get(&piece) == Some(&1) && self.texts.shows(piece)
     }
 
@@ -192,6 +199,14 @@ impl Model for KeyValue {
             Call::Append(piece) => !self.must_show(piece),
             Call::Get(_) => false,
         }
+    }
+
+    fn overwrites(&self, call: &Call) -> bool {
+        matches!(call, Call::Put(_) | Call::Delete | Call::Append(Datum::Nil))
+    }
+
+    fn is_blind(&self, call: &Call) -> bool {
+        matches!(call, Call::Put(Datum::Nil) | Call::Append(Datum::Nil))
     }
 
     fn is_dead_end(&self, node: &Node) -> bool {

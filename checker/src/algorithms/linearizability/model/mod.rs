@@ -84,9 +84,10 @@ mod name;
 pub mod queue;
 pub mod register;
 pub mod set;
+mod sights;
 mod taken;
 pub mod text;
-mod texts;
+pub(crate) mod texts;
 pub mod unordered_queue;
 pub(crate) mod values;
 
@@ -147,6 +148,19 @@ pub trait Model: Clone + Send + Sync {
 
     /// Whether `call` is possible in every state.
     fn is_total(&self, _: &Self::Call) -> bool {
+        false
+    }
+
+    /// Whether `call` is an update that leaves nothing of the state before it, so that no later call
+    /// depends on an earlier update.
+    fn overwrites(&self, _: &Self::Call) -> bool {
+        false
+    }
+
+    /// Whether `call` is a placeholder ([`Model::unseen`]) that overwrites and is possible in every
+    /// state. *Requires* that from there to the next overwrite, only calls follow that are possible
+    /// in every state.
+    fn is_blind(&self, _: &Self::Call) -> bool {
         false
     }
 

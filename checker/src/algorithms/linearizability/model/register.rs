@@ -117,6 +117,14 @@ impl Model for Register {
         matches!(call, Call::Write(_))
     }
 
+    fn overwrites(&self, call: &Call) -> bool {
+        !self.is_read(call)
+    }
+
+    fn is_blind(&self, call: &Call) -> bool {
+        *call == Call::Write(Content::Unseen)
+    }
+
     fn written(&self, call: &Call) -> Option<Datum> {
         match *call {
             Call::Write(Content::Held(value)) | Call::Cas(_, Content::Held(value)) => Some(value),
@@ -141,31 +149,25 @@ impl Model for Register {
         }
     }
 
-    /// Without the removed values, a compare-and-set from one of them is a write, and one to one of
-    /// them is a read. A failed compare-and-set may have found a removed value, so it is dropped.
+    /// A read of a removed value is dropped, and a compare-and-set from one is a write. A failed
+    /// compare-and-set may have found a removed value, so it is dropped. The updates stay, because
+    /// they still overwrite other values.
     fn without(
         &self,
         mut intervals: Vec<Interval<Call>>,
         gone: &HashSet<Datum>,
     ) -> (Self, Vec<Interval<Call>>) {
-        let is_gone = |content: Content| match content {
-            Content::Held(value) => gone.contains(&value),
-            Content::Unseen => false,
-        };
         intervals.retain_mut(|interval| {
-            interval.call = match interval.call {
-                Call::Write(to) if is_gone(to) => return false,
-                Call::Read(value) if gone.contains(&value) => return false,
-                Call::Differs(_) if !gone.is_empty() => return false,
-                Call::Cas(from, to) => match (gone.contains(&from), is_gone(to)) {
-                    (true, true) => return false,
-                    (true, false) => Call::Write(to),
-                    (false, true) => Call::Read(from),
-                    (false, false) => interval.call,
-                },
-                kept => kept,
-            };
-            true
+            let is_read = self.is_read(&interval.call);
+            match interval.call {
+                Call::Differs(_) => gone.is_empty(),
+                Call::Read(value) | Call::Cas(value, _) if is_read => !gone.contains(&value),
+                Call::Cas(from, to) if gone.contains(&from) => {
+                    interval.call = Call::Write(to);
+                    true
+                }
+                _ => true,
+            }
         });
         (*self, intervals)
     }

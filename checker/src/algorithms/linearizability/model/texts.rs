@@ -56,6 +56,11 @@ impl Texts {
         child
     }
 
+    /// Returns for node `n + 1` the node that it extends and the piece appended.
+    pub(crate) fn edges(&self) -> &[(Node, Datum)] {
+        &self.parents
+    }
+
     /// Whether some reply shows `piece`.
     pub(crate) fn shows(&self, piece: Datum) -> bool {
         self.shown.contains(&piece)

@@ -2,19 +2,19 @@
 //!
 //! Removing operations can make a valid history invalid: without a write, a read of its value has
 //! no origin. Such a part would be a false witness. So if an update was removed and a remaining
-//! operation returns its value, that value is removed completely: its other updates, and every
-//! occurrence in replies.
+//! operation may have observed it, its value is removed from all replies ([`Model::without`]).
 //!
 //! Invariant ([`Model::part`]): if the part has no valid order, the whole has none. Proof: take a
-//! valid order of the whole. It stays valid without a read; without an update whose value no later
-//! operation returns ([`Model::shown`]); and without a value, by the invariant of
+//! valid order of the whole. It stays valid without a read; without an update that no operation
+//! observes ([`Model::shown`]); and without a value, by the invariant of
 //! [`Model::without`].
 
 use hashbrown::HashSet;
 
 use crate::ledger::Datum;
 use crate::model::Model;
-use crate::model::interval::{Interval, Sights};
+use crate::model::interval::Interval;
+use crate::model::sights::Sights;
 
 /// Returns the intervals of `whole` at the indexes `kept` (ascending). Values are removed if a kept
 /// interval returns them and an update that may be their origin was left out.
@@ -24,8 +24,14 @@ pub(crate) fn part<M: Model>(
     kept: &[usize],
 ) -> (M, Vec<Interval<M::Call>>) {
     let (part, left_out) = split(model, whole, kept);
-    let sights = Sights::of(model, part.iter());
-    taken_out(model, part, left_out, |value, interval| sights.last(value) > interval.invoked)
+    let sights = Sights::of(model, part.iter().map(Interval::span));
+    let written: HashSet<Datum> = part.iter().filter_map(|it| model.written(&it.call)).collect();
+    // A value that was overwritten long ago is no violation by itself, so it keeps one update.
+    let has_origin = |value| written.contains(&value) || value == model.initial();
+    taken_out(model, part, left_out, |value, update| {
+        sights.may_see(value, update.invoked, update.returned)
+            || !has_origin(value) && sights.is_shown_after(value, update.invoked)
+    })
 }
 
 /// Does what [`part`] does for models in which every update shows every value: it removes the

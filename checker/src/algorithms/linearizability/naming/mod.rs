@@ -11,6 +11,7 @@ mod unordered_queue;
 
 pub(crate) use self::unordered_queue::{DOUBLE_DEQUEUE, lost};
 use crate::AnomalyKind;
+use crate::algorithms::linearizability::backjumping::Accesses;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::algorithms::linearizability::set_pattern;
 use crate::event::Value;
@@ -28,6 +29,17 @@ impl Explained for Register {
         all: &[Interval<register::Call>],
     ) -> Option<Anomaly> {
         registers::overwritten_read(self.initial, ledger, all)
+    }
+
+    fn accesses(&self, calls: &[Interval<register::Call>]) -> Option<Accesses> {
+        Some(Accesses::of_register(self, calls))
+    }
+
+    fn relaxed(&self, update: &register::Call) -> register::Call {
+        match *update {
+            register::Call::Cas(_, to) => register::Call::Write(to),
+            other => other,
+        }
     }
 
     fn named(&self, witness: &Witness<'_, register::Call>) -> Option<Anomaly> {

@@ -10,17 +10,23 @@
 //! Source: Kingsbury and Alvaro, "Elle", VLDB 2020, §6 (incompatible orders, duplicates).
 
 use crate::AnomalyKind;
+use crate::algorithms::linearizability::backjumping::Accesses;
 use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::event::Function;
 use crate::finding::Anomaly;
 use crate::ledger::Datum;
 use crate::model::{KeyValue, key_value};
 use crate::operation::Operation;
+use crate::search::Interval;
 
 /// A read, with the pieces of the witness that it returned.
 type Sight<'w> = (&'w Operation, Vec<Datum>);
 
 impl Explained for KeyValue {
+    fn accesses(&self, calls: &[Interval<key_value::Call>]) -> Option<Accesses> {
+        Some(Accesses::of_key_value(self, calls))
+    }
+
     fn named(&self, witness: &Witness<'_, key_value::Call>) -> Option<Anomaly> {
         let overwrites =
             |operation: &Operation| matches!(operation.f, Function::Write | Function::Delete);

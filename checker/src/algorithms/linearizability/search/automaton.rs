@@ -23,6 +23,14 @@ pub(crate) trait Automaton {
         false
     }
 
+    fn overwrites(&self, _: &Self::Call) -> bool {
+        false
+    }
+
+    fn is_blind(&self, _: &Self::Call) -> bool {
+        false
+    }
+
     fn is_dead_end(&self, _: &Self::State) -> bool {
         false
     }
@@ -56,6 +64,14 @@ impl<M: Model> Automaton for M {
 
     fn is_total(&self, call: &M::Call) -> bool {
         Model::is_total(self, call)
+    }
+
+    fn overwrites(&self, call: &M::Call) -> bool {
+        Model::overwrites(self, call)
+    }
+
+    fn is_blind(&self, call: &M::Call) -> bool {
+        Model::is_blind(self, call)
     }
 
     fn is_dead_end(&self, state: &M::State) -> bool {

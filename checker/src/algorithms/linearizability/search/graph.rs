@@ -12,8 +12,12 @@
 //!   them: the states stay the same, and the call that must return earlier comes earlier. A call
 //!   that must return comes before an equal one that may never happen, because the latter can
 //!   always be postponed.
-//! - *Idle calls skipped.* A call that may never happen and would not change the state here is not
-//!   needed here.
+//! - *Blind calls hidden.* An overwrite that no call observes takes effect just before the next
+//!   overwrite that is possible in every state, where it changes nothing, or else at its deadline.
+//!   In any order, only calls that cannot fail follow it up to such an overwrite, so it can be
+//!   moved there.
+//! - *Idle calls skipped.* A call that may never happen, and would neither change the state nor
+//!   hide a blind call here, is not needed here.
 //! - *Skips at the deadline.* A skippable call passes without a change of state only at its own
 //!   layer, because doing so earlier gains nothing.
 //! - *Dead ends.* A configuration is dropped if its state never again accepts a fallible call,
@@ -76,15 +80,17 @@ impl<'m, 'i, M: Automaton> Graph<'m, 'i, M> {
         into: &mut Vec<Configuration<M::State>>,
     ) {
         let mut tried = SmallVec::<u32, 16>::new();
+        let blind = self.open_blind_calls(from);
         for at in 0..self.timeline.open(from.layer).len() {
             let number = self.timeline.open(from.layer)[at];
             let (slot, kind) = (self.timeline.slot(number), self.timeline.kind_of(number));
             let is_idle = self.timeline.is_read(kind) || from.core.ahead.contains(slot);
-            if is_idle || tried.contains(&kind) {
+            let call = self.timeline.call(kind);
+            let is_early = number != from.layer && self.model.is_blind(call);
+            if is_idle || is_early || tried.contains(&kind) {
                 continue;
             }
             tried.push(kind);
-            let call = self.timeline.call(kind);
             let mut state = self.model.step(&from.core.state, call);
             if self.model.is_skippable(call) {
                 state = state.filter(|state| *state != from.core.state);
@@ -95,18 +101,47 @@ impl<'m, 'i, M: Automaton> Graph<'m, 'i, M> {
                 }
             }
             if let Some(state) = state {
-                let mut ahead = from.core.ahead.clone();
-                ahead.insert(slot);
-                let trail = self.trails.step(from.trail, self.timeline.given(number));
+                let hidden = if self.hides(call) { &blind[..] } else { &[] };
+                let calls = hidden.iter().copied().filter(|it| *it != number).chain([number]);
+                let (ahead, trail) = self.place(from, calls);
                 let core = Core { ahead, state };
                 into.push(Configuration { core, trail, spent: from.spent.clone(), ..*from });
             }
         }
-        self.spend(from, &tried, into);
+        self.spend(from, &tried, &blind, into);
         into.retain_mut(|next| {
             self.advance(next);
             !self.is_dead(next)
         });
+    }
+
+    /// Returns the blind calls that are open and have not taken effect.
+    fn open_blind_calls(&self, from: &Configuration<M::State>) -> SmallVec<u32, 16> {
+        let timeline = &self.timeline;
+        let is_waiting = |number: &u32| {
+            self.model.is_blind(timeline.call(timeline.kind_of(*number)))
+                && !from.core.ahead.contains(timeline.slot(*number))
+        };
+        timeline.open(from.layer).iter().copied().filter(is_waiting).collect()
+    }
+
+    /// Whether blind calls can take effect just before `call` without any consequence.
+    fn hides(&self, call: &M::Call) -> bool {
+        self.model.overwrites(call) && self.model.is_total(call)
+    }
+
+    /// Returns the calls that are ahead, and the trail, once `calls` have taken effect too.
+    fn place(
+        &mut self,
+        from: &Configuration<M::State>,
+        calls: impl Iterator<Item = u32>,
+    ) -> (Slots, u32) {
+        let (mut ahead, mut trail) = (from.core.ahead.clone(), from.trail);
+        for number in calls {
+            ahead.insert(self.timeline.slot(number));
+            trail = self.trails.step(trail, self.timeline.given(number));
+        }
+        (ahead, trail)
     }
 
     /// Adds the configurations in which a call that may never happen takes effect.
@@ -114,20 +149,27 @@ impl<'m, 'i, M: Automaton> Graph<'m, 'i, M> {
         &mut self,
         from: &Configuration<M::State>,
         tried: &[u32],
+        blind: &[u32],
         into: &mut Vec<Configuration<M::State>>,
     ) {
-        for (kind, invoked) in self.timeline.optional(from.layer) {
+        let optional: SmallVec<(u32, u32), 16> = self.timeline.optional(from.layer).collect();
+        for (kind, invoked) in optional {
             let used = from.spent.of(kind);
             if used == invoked || tried.contains(&kind) {
                 continue;
             }
-            let state = self.model.step(&from.core.state, self.timeline.call(kind));
-            let Some(state) = state.filter(|state| *state != from.core.state) else { continue };
+            let call = self.timeline.call(kind);
+            let hidden = if self.hides(call) { blind } else { &[] };
+            let is_useful = |state: &M::State| *state != from.core.state || !hidden.is_empty();
+            let Some(state) = self.model.step(&from.core.state, call).filter(is_useful) else {
+                continue;
+            };
             let mut spent = from.spent.clone();
             spent.spend(kind);
             let given = self.timeline.given_optional(kind, used).unwrap_or(START);
-            let trail = self.trails.step(from.trail, given);
-            let core = Core { ahead: from.core.ahead.clone(), state };
+            let (ahead, trail) = self.place(from, hidden.iter().copied());
+            let trail = self.trails.step(trail, given);
+            let core = Core { ahead, state };
             into.push(Configuration { core, spent, trail, ..*from });
         }
     }

@@ -1,13 +1,14 @@
 //! Checks one key of a history against its model.
 
 use super::way::By;
-use crate::algorithms::linearizability::explanation::{Explained, explain};
+use crate::algorithms::linearizability::decision::{Decision, Violation, decide};
+use crate::algorithms::linearizability::explanation::{Explained, explain_without};
 use crate::algorithms::linearizability::origin;
 use crate::finding::Anomaly;
 use crate::gaps::reason::{Reason, Undecided};
 use crate::ledger::Ledger;
 use crate::model::{FailedCas, Register};
-use crate::search::{Budget, Found, Spent, observed, order, recorded, search};
+use crate::search::{Budget, Spent, recorded};
 use crate::verdict::tally::KeyResult;
 use crate::zones::{self, Zoned};
 
@@ -81,18 +82,16 @@ impl Key<'_> {
         if !self.wants_order && model.is_decided_without_search(&intervals) {
             return Ruling { judgement: KeyResult::Kept, by: By::Sight, order: None };
         }
-        let calls = observed(model, intervals.clone());
-        let (found, effort) = search(model, &calls, self.budget);
+        let (decision, effort) = decide(model, &intervals, self.budget, self.wants_order);
         let by = By::Search(effort);
-        match found {
-            Found::Order if self.wants_order => {
-                let order = order(model, &calls, self.budget);
-                Ruling { judgement: KeyResult::Kept, by, order }
-            }
-            Found::Order => Ruling { judgement: KeyResult::Kept, by, order: None },
-            Found::Spent(spent, line) => Ruling::gave_up::<M>(spent, line, by),
-            Found::None(stuck) => {
-                Ruling::broken(explain(model, self.ledger, &intervals, &stuck, self.budget), by)
+        match decision {
+            Decision::Valid(order) => Ruling { judgement: KeyResult::Kept, by, order },
+            Decision::Spent(spent, line) => Ruling::gave_up::<M>(spent, line, by),
+            Decision::Invalid(Violation { window, stuck }) => {
+                let (all, left_out) = (&window.intervals, &window.left_out);
+                let anomaly =
+                    explain_without(model, self.ledger, all, left_out, &stuck, self.budget);
+                Ruling::broken(anomaly, by)
             }
         }
     }
