@@ -8,7 +8,7 @@ use checker::pbs::PartialQuorum;
 use checker::{Checker, Function, History, Operation, Staleness, Value, Verdict};
 use test_size::{sample, scaled};
 
-use crate::support::rng;
+use crate::support::{Plan, Shape, history, rng};
 use crate::zones::{shorthand, tell, telling};
 
 /// Returns the value that an update leaves.
@@ -26,32 +26,49 @@ fn is_on(operation: &Operation, value: &Value) -> bool {
     found == Some(value) || left(operation).as_ref() == Some(value)
 }
 
-/// Returns the first operation on `value` to end.
-fn settled<'h>(operations: &'h [Operation], value: &Value) -> Option<&'h Operation> {
-    let ended = operations.iter().filter(|o| o.is_ok() && is_on(o, value));
+/// Returns the updates that may have left `value`.
+fn writers<'h>(operations: &'h [Operation], value: &Value) -> Vec<&'h Operation> {
+    let leaves = |o: &&Operation| o.may_have_happened() && left(o).as_ref() == Some(value);
+    operations.iter().filter(leaves).collect()
+}
+
+/// Returns the first operation to end that shows that `update` took effect.
+fn settled<'h>(operations: &'h [Operation], update: &'h Operation) -> Option<&'h Operation> {
+    let value = left(update)?;
+    if writers(operations, &value).len() > 1 {
+        return update.is_ok().then_some(update);
+    }
+    let ended = operations.iter().filter(|o| o.is_ok() && is_on(o, &value));
     ended.min_by_key(|operation| operation.completed)
 }
 
-/// Returns for each measured read how many versions and nanoseconds it was behind.
+/// Returns for each measured read how many versions and nanoseconds it was behind: the least for
+/// any write that it may show.
 fn counted(operations: &[Operation]) -> Vec<(u32, u64)> {
     let updates = || operations.iter().filter(|o| o.may_have_happened() && left(o).is_some());
-    let mut counted = Vec::new();
-    for read in operations.iter().filter(|o| o.f == Function::Read && o.is_ok()) {
-        let value = read.reply().expect("it was answered");
-        let has_writer = updates().any(|update| left(update).as_ref() == Some(value));
-        if !value.is_nil() && !has_writer {
-            continue;
-        }
-        let since = if value.is_nil() { None } else { settled(operations, value) };
-        let is_later = |update: &&Operation| since.is_none_or(|since| since.precedes(update));
+    let behind = |read: &Operation, source: Option<&Operation>| {
+        let since = source.map(|source| settled(operations, source));
+        let is_later = |update: &&Operation| {
+            since.is_none_or(|since| since.is_some_and(|since| since.precedes(update)))
+        };
         let versions = updates().filter(is_later).filter(|update| update.precedes(read)).count();
-        let shown =
-            updates().filter(is_later).filter_map(|update| settled(operations, &left(update)?));
+        let shown = updates().filter(is_later).filter_map(|update| settled(operations, update));
         let shown =
             shown.filter(|shown| shown.precedes(read)).filter_map(|shown| shown.ended).min();
-        counted.push((versions as u32, shown.map_or(0, |shown| read.began - shown)));
-    }
-    counted
+        (versions as u32, shown.map_or(0, |shown| read.began - shown))
+    };
+    let least = |read: &Operation| {
+        let value = read.reply().expect("it was answered");
+        if value.is_nil() {
+            return Some(behind(read, None));
+        }
+        let mut sources = writers(operations, value);
+        if sources.len() > 1 {
+            sources.retain(|source| !read.precedes(source));
+        }
+        sources.into_iter().map(|source| behind(read, Some(source))).min()
+    };
+    operations.iter().filter(|o| o.f == Function::Read && o.is_ok()).filter_map(least).collect()
 }
 
 fn distribution(history: &History) -> Distribution {
@@ -60,9 +77,22 @@ fn distribution(history: &History) -> Distribution {
 
 #[test]
 fn reads_are_as_far_behind_as_counting_says() {
+    agree(|seed| tell(telling(seed), &mut rng(seed)));
+}
+
+#[test]
+fn reads_of_repeated_values_are_as_far_behind_as_the_latest_write_allows() {
+    let shape = Shape::Register { unique: false };
+    let plan =
+        Plan { shape, key: "k:1", operations: 14, clients: 3, info: 100, fail: 50, lies: 400 };
+    agree(|seed| history(plan, &mut rng(seed)));
+}
+
+fn agree(generate: impl Fn(u64) -> History) {
+    let seeds = std::env::var("SCHISM_TEST_SEEDS").map_or(30_000, |it| it.parse().unwrap());
     let (mut stale, mut most) = (0, 0);
-    for seed in sample(0..30_000) {
-        let history = tell(telling(seed), &mut rng(seed));
+    for seed in sample(0..seeds) {
+        let history = generate(seed);
         // Reads of nil after a delete are not measured, and a compare-and-set from a value to
         // itself counts as a read.
         let is_apart = |o: &Operation| {
@@ -141,10 +171,15 @@ fn staleness_is_held_against_nobody_unless_a_bound_is_asked_for() {
 }
 
 #[test]
-fn what_cannot_be_measured_is_unknown() {
-    let finding = Staleness::new("k").check(&shorthand("w1 0-1 w1 2-3 r1 4-5"));
-    assert_eq!(finding.verdict(), Verdict::Unknown);
-    assert!(finding.summary.contains("1 is written a second time"), "{}", finding.summary);
+fn a_key_with_a_repeated_value_is_measured() {
+    let finding = Staleness::new("k").check(&shorthand("w1 0-1 w2 2-3 w1 4-5 r1 6-7"));
+    assert_eq!(finding.verdict(), Verdict::Valid);
+    assert!(finding.summary.contains("0 stale"), "{}", finding.summary);
+    assert!(finding.summary.contains("1 of 1 key 1-atomic"), "{}", finding.summary);
+}
+
+#[test]
+fn reads_without_a_known_write_are_not_measured() {
     let found = distribution(&shorthand("w1 0-1 x 2-3 r0 4-5 r7 6-7"));
     assert_eq!(found.reads, 0, "a nil after a delete, and a value nobody wrote");
 }

@@ -14,10 +14,10 @@ use crate::search::{
     Budget, Effort, Found, Interval, Meter, Spent, Stuck, metered, observed, order as find_order,
 };
 
-/// The steps without progress after which a stall is first examined.
-const FIRST_ALLOWANCE: usize = 1 << 9;
+/// The search of a window may take so many times the allowance of the stall.
+const WINDOW_FACTOR: usize = 4;
 
-/// An allowance is at most this part of the budget.
+/// An allowance is at most this part of the budget, and all stalls take about eight such parts.
 const BUDGET_PARTS: usize = 32;
 
 /// A part of the history without a valid order, and how far its search got.
@@ -74,9 +74,9 @@ impl<M: Explained> Searches<'_, M> {
     }
 
     fn examine_stalls(&mut self, search: &mut Backjumping<'_>) -> Option<Decision<M>> {
-        let (mut allowance, mut next_attempt) = (FIRST_ALLOWANCE, 4 * self.calls.len());
+        let mut next_attempt = 4 * self.calls.len();
         loop {
-            let progress = search.run(allowance, self.budget, &mut self.meter);
+            let progress = search.run(self.budget, &mut self.meter);
             self.valid_until = search.furthest_line();
             let is_exhausted = match progress {
                 Ok(Progress::Order(order)) => return self.accept(&order),
@@ -85,12 +85,13 @@ impl<M: Explained> Searches<'_, M> {
                 Err(Spent::Bytes(_)) => return None,
                 Err(spent) => return Some(Decision::Spent(spent, self.valid_until)),
             };
-            allowance *= 2;
-            if let Some(violation) = self.refute(&search.suspects(), 8 * allowance) {
+            let allowance = search.allowance();
+            if let Some(violation) = self.refute(&search.suspects(), WINDOW_FACTOR * allowance) {
                 return Some(Decision::Invalid(violation));
             }
             let used = self.meter.effort().configurations;
-            if is_exhausted || allowance > self.budget.configurations / BUDGET_PARTS {
+            let share = self.budget.configurations / BUDGET_PARTS;
+            if is_exhausted || allowance > share || used > 2 * self.calls.len() + 8 * share {
                 return None;
             }
             // With few clients, the general search may be the faster one.

@@ -30,7 +30,7 @@ impl Parts {
         let (all, budget) = (recorded(model, ledger, &entries(ledger)).ok()?, Budget::default());
         let calls = observed(model, all.clone());
         let problem = Problem::of(model.accesses(&calls)?, &calls);
-        let order = match Backjumping::new(&problem).run(1_000, &budget, &mut Meter::default()) {
+        let order = match Backjumping::new(&problem).run(&budget, &mut Meter::default()) {
             Ok(Progress::Order(order)) => {
                 Some(order.into_iter().map(|at| calls[at as usize].entry).collect())
             }

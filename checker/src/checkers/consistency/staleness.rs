@@ -6,8 +6,8 @@
 //! versions that a read was behind is a lower bound, because no efficient exact algorithm is known
 //! for k of three and more.
 //!
-//! Keys on which a value was written more than once are not measured, because it is unknown which
-//! write a read saw.
+//! If a value was written more than once, a read is assumed to show the latest write that it can.
+//! Whether such a key is 1-atomic takes a short search, which may leave it undecided.
 //!
 //! Source: Golab, Li and Shah, "Analyzing Consistency Properties for Fun and Profit", PODC 2011;
 //! Bailis et al., "Probabilistically Bounded Staleness", VLDB 2012.
@@ -18,21 +18,25 @@ use std::time::Duration;
 use rayon::prelude::*;
 
 use crate::AnomalyKind;
+use crate::algorithms::linearizability::decision::{Decision, decide};
 use crate::finding::{Anomaly, Checker, Finding};
 use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, count, ms};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Ledger, OfKey};
-use crate::model::FailedCas;
+use crate::model::{FailedCas, Register};
 use crate::operation::Operation;
 use crate::pbs::PartialQuorum;
+use crate::search::{Budget, recorded};
 use crate::verdict::tally::{KeyResult, Tally};
-use crate::zones::Unfit;
 use crate::zones::{Lag, Lags, Zoned, judge, lags};
 
 /// The summary lists this many versions separately, and the others together.
 const VERSIONS_SHOWN: u32 = 3;
+
+/// The steps that deciding 1-atomicity may take for a key, and for each of its operations.
+const SEARCH_STEPS: (usize, usize) = (100_000, 8);
 
 /// Measures how far reads are behind.
 pub struct Staleness {
@@ -172,6 +176,7 @@ impl Checker for Staleness {
             keys.par_iter().map(|of| (lags(ledger, &of.entries, |_| true), is_atomic(ledger, of)));
         let measured: Vec<_> = measured.collect();
         let (mut distribution, mut judged, mut atomic) = (Distribution::default(), Vec::new(), 0);
+        let undecided = measured.iter().filter(|(lags, it)| lags.is_ok() && it.is_none()).count();
         for (of, (lags, is_atomic)) in keys.iter().zip(measured) {
             let key = of.key.map_or("", |key| ledger.words().str(key)).to_owned();
             let judgement = match &lags {
@@ -179,21 +184,20 @@ impl Checker for Staleness {
                     distribution.take(lags);
                     self.judge(ledger, lags)
                 }
-                Err(unfit @ Unfit::Repeated { .. }) => {
-                    KeyResult::Open(Reason::AmbiguousWriter.because(unfit.to_string()))
-                }
                 Err(unfit) => {
                     KeyResult::Open(Reason::UnsupportedOperation.because(unfit.to_string()))
                 }
             };
-            atomic += usize::from(is_atomic);
+            atomic += usize::from(is_atomic == Some(true));
             judged.push((key, of.entries.len(), judgement));
         }
         let good = if self.bound.is_some() { "within bounds" } else { "measured" };
         let mut finding = Tally::of(judged).finding(self.name(), &self.keyspace, good);
         if distribution.reads > 0 {
             let told = distribution.told(self.quorum, history.has_times());
-            let atomic = format!("{} of {} 1-atomic", atomic, count(keys.len(), "key"));
+            let rest = (undecided > 0).then(|| format!(", {undecided} undecided"));
+            let (keys, rest) = (count(keys.len(), "key"), rest.unwrap_or_default());
+            let atomic = format!("{atomic} of {keys} 1-atomic{rest}");
             finding.summary = format!("{told}; {atomic}; {}", finding.summary);
         }
         finding
@@ -201,8 +205,19 @@ impl Checker for Staleness {
 }
 
 /// Whether the key is linearizable, so that every read returns the last write in some order.
-fn is_atomic(ledger: &Ledger, of: &OfKey) -> bool {
-    matches!(judge(ledger, &of.entries, FailedCas::DidNotHappen), Ok(Zoned::Linearizable(_)))
+/// `None` if that is not known.
+fn is_atomic(ledger: &Ledger, of: &OfKey) -> Option<bool> {
+    if let Ok(zoned) = judge(ledger, &of.entries, FailedCas::DidNotHappen) {
+        return Some(matches!(zoned, Zoned::Linearizable(_)));
+    }
+    let model = Register { initial: ledger.initial(of.key), ..Register::default() };
+    let intervals = recorded(&model, ledger, &of.entries).ok()?;
+    let configurations = SEARCH_STEPS.0 + SEARCH_STEPS.1 * intervals.len();
+    match decide(&model, &intervals, &Budget { configurations, ..Budget::default() }, false).0 {
+        Decision::Valid(_) => Some(true),
+        Decision::Invalid(_) => Some(false),
+        Decision::Spent(..) => None,
+    }
 }
 
 fn anomaly(ledger: &Ledger, lag: &Lag, bound: &Bound) -> Anomaly {

@@ -42,6 +42,13 @@ const CHOICES_MAX: usize = 1 << 16;
 /// The most dead ends of one stall that are told apart from the other suspects.
 const DEAD_ENDS_MAX: usize = 6;
 
+/// The steps without progress after which the search first pauses.
+const FIRST_ALLOWANCE: usize = 1 << 9;
+
+/// The first allowance doubles after so many pauses, because each may cost the caller a pass over
+/// the history.
+const PAUSES_PER_DOUBLING: usize = 8;
+
 /// Why the search has paused.
 pub(crate) enum Progress {
     /// It found this order, as indexes of intervals.
@@ -78,6 +85,9 @@ pub(crate) struct Backjumping<'p> {
     furthest: u32,
     /// The steps since the search first reached the furthest layer.
     stalled: usize,
+    /// The number of such steps at which the search pauses next.
+    allowance: usize,
+    pauses: usize,
     /// The operations that were part of conflicts since then.
     suspects: BTreeSet<u32>,
     /// Those at which dead ends occurred, in the order of their first.
@@ -94,20 +104,17 @@ impl<'p> Backjumping<'p> {
             layer: 0,
             furthest: 0,
             stalled: 0,
+            allowance: FIRST_ALLOWANCE,
+            pauses: 0,
             suspects: BTreeSet::new(),
             dead_ends: Vec::new(),
         }
     }
 
-    /// Continues until the search has taken `allowance` steps without getting further. Each step is
-    /// charged as one configuration.
-    pub(crate) fn run(
-        &mut self,
-        allowance: usize,
-        budget: &Budget,
-        meter: &mut Meter,
-    ) -> Result<Progress, Spent> {
-        while self.stalled < allowance {
+    /// Continues until the search has used up its allowance without getting further, and then
+    /// doubles that. Each step is charged as one configuration.
+    pub(crate) fn run(&mut self, budget: &Budget, meter: &mut Meter) -> Result<Progress, Spent> {
+        while self.stalled < self.allowance {
             let held = self.choices.len();
             if let Some(conflict) = self.conflict.take() {
                 let Some(choice) = self.choices.pop_back() else { return Ok(Progress::Exhausted) };
@@ -122,7 +129,14 @@ impl<'p> Backjumping<'p> {
             meter.give_back(held * size_of::<Choice>());
             meter.take(budget, self.choices.len() * size_of::<Choice>())?;
         }
+        self.allowance *= 2;
+        self.pauses += 1;
         Ok(Progress::Stalled)
+    }
+
+    /// Returns how many steps the current stall may last until the next pause.
+    pub(crate) fn allowance(&self) -> usize {
+        self.allowance
     }
 
     /// Returns the line of the return that the search has not passed.
@@ -161,6 +175,7 @@ impl<'p> Backjumping<'p> {
         loop {
             if self.layer > self.furthest {
                 (self.furthest, self.stalled) = (self.layer, 0);
+                self.allowance = FIRST_ALLOWANCE << (self.pauses / PAUSES_PER_DOUBLING);
                 self.suspects.clear();
                 self.dead_ends.clear();
             }

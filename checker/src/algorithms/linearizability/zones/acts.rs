@@ -59,7 +59,7 @@ const NOBODY: u32 = u32::MAX - 2;
 pub(super) struct Acts {
     /// The acts, in the order of their entries.
     pub(super) all: Vec<Act>,
-    /// For each value, the act that writes it; [`NONE`] if there is none.
+    /// For each value, the last act that writes it; [`NONE`] if there is none.
     pub(super) writers: Vec<u32>,
     /// `end << 32 | act` for all acts that are known to have happened, ascending.
     pub(super) ends: Vec<u64>,
@@ -83,6 +83,20 @@ impl Acts {
         entries: &[u32],
         failed_cas: FailedCas,
     ) -> Result<Acts, Unfit> {
+        Acts::read(ledger, entries, failed_cas, false)
+    }
+
+    /// Interprets `entries` even if a value does not identify its writer.
+    pub(super) fn with_repeats(ledger: &Ledger, entries: &[u32]) -> Result<Acts, Unfit> {
+        Acts::read(ledger, entries, FailedCas::DidNotHappen, true)
+    }
+
+    fn read(
+        ledger: &Ledger,
+        entries: &[u32],
+        failed_cas: FailedCas,
+        allows_repeats: bool,
+    ) -> Result<Acts, Unfit> {
         let key = entries.first().and_then(|number| ledger.entry(*number).key);
         let reader = Reader { ledger, failed_cas, initial: ledger.initial(key) };
         let mut span = Span::default();
@@ -97,7 +111,8 @@ impl Acts {
         let writers = Vec::with_capacity(span.count() + 2);
         let (all, ends) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
         let acts = Acts { all, writers, ends, erased: None };
-        let mut taking = Taking { acts, numbering: Numbering::of(&span), compares_with_nil: false };
+        let numbering = Numbering::of(&span);
+        let mut taking = Taking { acts, numbering, allows_repeats, compares_with_nil: false };
         taking.acts.writers.push(NONE);
         for number in entries {
             let entry = ledger.entry(*number);
@@ -198,6 +213,7 @@ impl Reader<'_> {
 struct Taking {
     acts: Acts,
     numbering: Numbering,
+    allows_repeats: bool,
     compares_with_nil: bool,
 }
 
@@ -222,7 +238,7 @@ impl Taking {
                 (self.written(to)?, if from == NONE { NOBODY } else { from })
             }
         };
-        if self.compares_with_nil && self.acts.erased.is_some() {
+        if self.compares_with_nil && self.acts.erased.is_some() && !self.allows_repeats {
             return Err(Doubt::Nothing);
         }
         let act = self.acts.all.len() as u32;
@@ -252,7 +268,7 @@ impl Taking {
         }
         let act = self.acts.all.len() as u32;
         let writer = &mut self.acts.writers[number as usize];
-        if *writer != NONE {
+        if *writer != NONE && !self.allows_repeats {
             return Err(Doubt::Repeated(datum));
         }
         *writer = act;

@@ -1,4 +1,4 @@
-//! Measures how far behind each read was, in versions and in time, if every value is written once.
+//! Measures how far behind each read was, in versions and in time.
 //!
 //! A value is *settled* once any operation on it has ended. Writes that begin after that are
 //! certainly newer:
@@ -14,6 +14,9 @@
 //! running. Of two values with concurrent writes, neither is certainly newer. Reads that return
 //! them alternately are not linearizable, and yet not late.
 //!
+//! If a value is written several times, no read settles any of these writes, and a read is assumed
+//! to show the last to end of those that began before it ended. The figures remain lower bounds.
+//!
 //! Versions are counted without iterating over the writes in between: subtract from the writes that
 //! have begun by now those that began before the value was settled, and the few that are still
 //! open.
@@ -21,11 +24,12 @@
 //! Source: Golab, Li and Shah, "Analyzing Consistency Properties for Fun and Profit", PODC 2011
 //! (k-atomicity, delta-atomicity).
 
+use hashbrown::HashMap;
+
 use super::acts::{Act, Acts, Moment, NONE};
 use super::numbering::NIL;
 use super::unfit::Unfit;
 use crate::ledger::Ledger;
-use crate::model::FailedCas;
 
 /// A read that was behind. The fields that name operations are numbers of ledger entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,7 +66,9 @@ pub(crate) struct Lags {
 struct Newer {
     start: Moment,
     settled: Moment,
+    /// The act that settled the value, and its write.
     act: u32,
+    writer: u32,
 }
 
 /// Measures the reads among `entries`, which are the operations of one key, ascending. `counts` selects
@@ -72,7 +78,7 @@ pub(crate) fn lags(
     entries: &[u32],
     counts: impl Fn(u64) -> bool,
 ) -> Result<Lags, Unfit> {
-    let acts = Acts::of(ledger, entries, FailedCas::DidNotHappen)?;
+    let acts = Acts::with_repeats(ledger, entries)?;
     let clock = Clock::of(&acts);
     let newer = clock.newer(&acts);
     let mut writes = Writes::of(&acts, &clock);
@@ -86,25 +92,24 @@ pub(crate) fn lags(
         if !counts(ledger.entry(number).began_at) {
             continue;
         }
-        let source = acts.writer(value);
+        let source = clock.source(&acts, at);
         if value != NIL && source.is_none() || value == NIL && acts.erased.is_some() {
             lags.unjudged += 1;
             continue;
         }
         lags.reads += 1;
-        let settled = if value == NIL { 0 } else { clock.settled(value).0 };
+        let settled = source.map_or(0, |writer| clock.settled(&acts, writer).0);
         let first = newer.get(newer.partition_point(|newer| newer.start <= settled));
         let Some(first) = first.filter(|first| first.settled < start) else { continue };
         let entry = |act: u32| entries[act as usize];
         let shown = ledger.entry(entry(first.act)).ended_at;
-        let value_shown = acts.all[first.act as usize].value;
         lags.behind.push(Lag {
             read: number,
             versions: writes.between(settled, start),
             late: ledger.entry(number).began_at.saturating_sub(shown),
             writer: source.map(entry),
-            settled: source.map(|_| entry(clock.settled(value).1)),
-            newer: acts.writer(value_shown).map_or(entry(first.act), entry),
+            settled: source.map(|writer| entry(clock.settled(&acts, writer).1)),
+            newer: entry(first.writer),
             shown: entry(first.act),
         });
     }
@@ -116,6 +121,9 @@ struct Clock {
     /// For each act, when it ended; zero if it never did.
     ends: Vec<Moment>,
     first: Vec<u32>,
+    /// For each value that is written several times, sorted by start: when each write began, and the
+    /// last to end of it and those before it.
+    repeated: HashMap<u32, Vec<(Moment, u32)>>,
 }
 
 impl Clock {
@@ -130,36 +138,49 @@ impl Clock {
                 first[value as usize] = act;
             }
         }
-        Clock { ends, first }
+        let mut repeated = HashMap::<u32, Vec<(Moment, u32)>>::new();
+        let end = |act: &u32| ends[*act as usize].wrapping_sub(1);
+        for (act, it) in (0u32..).zip(&acts.all).filter(|(_, it)| !it.is_read()) {
+            if acts.writer(it.value) != Some(act) || repeated.contains_key(&it.value) {
+                let writes = repeated.entry(it.value).or_default();
+                let before = writes.last().map_or(act, |(_, last)| *last);
+                writes.push((it.start, std::cmp::max_by_key(before, act, end)));
+            }
+        }
+        Clock { ends, first, repeated }
     }
 
-    /// Returns when `value` was settled, and by which act; [`Moment::MAX`] and [`NONE`] if no
-    /// operation on it ended.
-    fn settled(&self, value: u32) -> (Moment, u32) {
-        match self.first[value as usize] {
-            NONE => (Moment::MAX, NONE),
-            act => (self.ends[act as usize], act),
-        }
+    /// Returns the write that `read` is assumed to show.
+    fn source(&self, acts: &Acts, read: u32) -> Option<u32> {
+        let value = acts.all[read as usize].value;
+        let Some(writes) = self.repeated.get(&value) else { return acts.writer(value) };
+        let begun = writes.partition_point(|(start, _)| *start < self.ends[read as usize]);
+        begun.checked_sub(1).map(|at| writes[at].1)
+    }
+
+    /// Returns when the value of `writer` was settled, and by which act; [`Moment::MAX`] and
+    /// [`NONE`] if it never was.
+    fn settled(&self, acts: &Acts, writer: u32) -> (Moment, u32) {
+        let value = acts.all[writer as usize].value;
+        let is_repeated = self.repeated.contains_key(&value);
+        let act = if is_repeated { writer } else { self.first[value as usize] };
+        let end = self.ends.get(act as usize).filter(|end| **end != 0);
+        end.map_or((Moment::MAX, NONE), |end| (*end, act))
     }
 
     /// Returns, sorted by the start of writes, which value was settled first among each write's
     /// value and all later ones.
     fn newer(&self, acts: &Acts) -> Vec<Newer> {
-        let is_writer = |act: u32| {
-            let value = acts.all[act as usize].value;
-            acts.writer(value) == Some(act)
-        };
-        let writers = (0..acts.all.len() as u32).filter(|act| is_writer(*act));
+        let writers = (0u32..).zip(&acts.all).filter(|(_, act)| !act.is_read());
         let mut newer: Vec<Newer> = writers
-            .map(|writer| {
-                let Act { start, value, .. } = acts.all[writer as usize];
-                let (settled, act) = self.settled(value);
-                Newer { start, settled, act }
+            .map(|(writer, &Act { start, .. })| {
+                let (settled, act) = self.settled(acts, writer);
+                Newer { start, settled, act, writer }
             })
             .collect();
         for at in (1..newer.len()).rev() {
             if newer[at].settled < newer[at - 1].settled {
-                (newer[at - 1].settled, newer[at - 1].act) = (newer[at].settled, newer[at].act);
+                newer[at - 1] = Newer { start: newer[at - 1].start, ..newer[at] };
             }
         }
         newer
