@@ -257,7 +257,8 @@ fn what_only_real_time_forbids_is_causal() {
 fn a_value_written_twice_leaves_the_verdict_open_but_hides_no_violation() {
     let linearizable = [deed(0, 0, Write(1)), deed(1, 0, Write(1)), deed(2, 0, Read(1))];
     assert_eq!(judged(&linearizable).0.verdict(), Verdict::Valid);
-    let twice = [&linearizable[..], &[deed(4, 0, Read(0))]].concat();
+    // The read is wrong whichever write it returned, but no single counterexample shows that.
+    let twice = [Write(1), Write(1), Write(2), Read(1)].map(|act| deed(0, 0, act));
     let (finding, _) = judged(&twice);
     assert_eq!(finding.verdict(), Verdict::Unknown, "{}", finding.summary);
     assert!(finding.summary.contains("several possible writers"), "{}", finding.summary);

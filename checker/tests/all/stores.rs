@@ -92,11 +92,15 @@ pub(crate) fn history_of(deeds: &[Deed]) -> History {
     History::from_events(events).expect("sessions run one operation at a time")
 }
 
-/// Returns a sample of `usual`, or as many seeds as `SCHISM_TEST_SEEDS` asks for.
+/// Returns a sample of `usual`, or as many seeds as `SCHISM_TEST_SEEDS` asks for, from
+/// `SCHISM_SEED` on.
 pub(crate) fn seeds(usual: std::ops::Range<u64>) -> Vec<u64> {
-    match std::env::var("SCHISM_TEST_SEEDS") {
-        Ok(count) => (usual.start..).take(count.parse().unwrap()).collect(),
-        Err(_) => test_size::sample(usual).collect(),
+    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
+    match number("SCHISM_TEST_SEEDS") {
+        Some(count) => {
+            (number("SCHISM_SEED").unwrap_or(usual.start)..).take(count as usize).collect()
+        }
+        None => test_size::sample(usual).collect(),
     }
 }
 

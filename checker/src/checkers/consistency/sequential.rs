@@ -12,7 +12,7 @@
 
 use rayon::prelude::*;
 
-use super::sources::linearized;
+use super::sources::resolve;
 use crate::algorithms::orders::registers::Registers;
 use crate::algorithms::orders::ruling::Ruling;
 use crate::algorithms::orders::sequence::{Sequence, sequence};
@@ -65,11 +65,19 @@ impl Sequential {
     fn decide<'l>(&self, ledger: &'l Ledger, keys: &[OfKey]) -> (Registers<'l>, Sequence) {
         let registers = Registers::of_keys(ledger, keys);
         let result = sequence(&registers, &self.budget);
+        let mut found = Vec::new();
+        let check = |store: &Registers<'l>| match sequence(store, &self.budget) {
+            Sequence::Order(order) => {
+                found = order;
+                Some(Vec::new())
+            }
+            Sequence::None(anomalies) => Some(anomalies),
+            Sequence::Open(_) => None,
+        };
         if let Sequence::Open(_) = result
-            && let Some(resolved) = linearized(&registers, keys, &self.budget)
-            && let order @ Sequence::Order(_) = sequence(&resolved, &self.budget)
+            && let Some(resolved) = resolve(&registers, keys, &self.budget, check)
         {
-            return (resolved, order);
+            return (resolved, Sequence::Order(found));
         }
         (registers, result)
     }

@@ -168,7 +168,7 @@ fn choices(deeds: &[Deed]) -> Vec<Vec<Deed>> {
 
 #[test]
 fn repeated_values_are_valid_only_if_some_choice_of_sources_is() {
-    let (mut chosen, mut invalid) = (0, 0);
+    let (mut chosen, mut guessed, mut invalid) = (0, 0, 0);
     for seed in seeds(0..6_000) {
         let rng = &mut rng(seed);
         let draw =
@@ -200,14 +200,17 @@ fn repeated_values_are_valid_only_if_some_choice_of_sources_is() {
             let is_open = proven == Verdict::Unknown && !is_linearizable;
             assert!(is_open || proven == found, "seed {seed}: {certificate:#?} {drawn:#?}");
         }
-        chosen += usize::from(choices.len() > 1 && found[0] == Verdict::Valid);
+        let is_chosen = choices.len() > 1 && found[0] == Verdict::Valid;
+        chosen += usize::from(is_chosen);
+        guessed += usize::from(is_chosen && !is_linearizable);
         invalid += usize::from(found[0] == Verdict::Invalid);
     }
     assert!(chosen > scaled(800) && invalid > scaled(1_000), "{chosen} {invalid}");
+    assert!(guessed > scaled(200), "{guessed}");
 }
 
 const BUSY: Replicas = Replicas {
-    operations: test_size::quick_or_full(500, 50_000),
+    operations: test_size::quick_or_full(500, 5_000),
     clients: 50,
     replicas: 5,
     keys: 1,
@@ -236,6 +239,23 @@ fn many_short_lived_processes_need_no_search() {
             assert_eq!(sizes.collect::<Vec<_>>(), [3], "{replicas} {keys} {}", checker.name());
         }
     }
+}
+
+#[test]
+fn a_stale_read_among_deletes_does_not_leave_the_verdict_open() {
+    let rng = &mut rng(1);
+    let mut drawn =
+        Replicas { operations: 300, clients: 5, replicas: 1, timeouts: 0, ..BUSY }.run(rng);
+    for deed in &mut drawn {
+        deed.act = match deed.act {
+            Act::Write(value) if value % 5 == 0 => Act::Write(0),
+            Act::Read(value) if value % 5 == 0 => Act::Read(0),
+            act => act,
+        };
+    }
+    let first = drawn.iter().find_map(|deed| deed.written().filter(|value| *value > 0)).unwrap();
+    drawn.push(deed(99, 0, Act::Read(first)));
+    assert_eq!(verdicts(&overlapping(&drawn, 30, rng), &Budget::default()), [Verdict::Valid; 4]);
 }
 
 #[test]

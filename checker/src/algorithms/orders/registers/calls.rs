@@ -1,6 +1,5 @@
 //! The operations on a register, each with the value that it found and the one that it left.
 
-use super::Source;
 use crate::event::Function;
 use crate::ledger::{Datum, Ledger};
 
@@ -70,21 +69,4 @@ impl Call {
         };
         Ok(Some(Call { entry: number, read, written, is_certain: entry.is_ok() }))
     }
-}
-
-/// Runs `calls` in `order`, which has the numbers of their entries, and returns the source of each
-/// as an index into `calls`. It is unclear for a call that is missing or finds another value.
-pub(super) fn replay(calls: &[Call], initial: Datum, order: &[u32]) -> Vec<Source> {
-    let mut sources = vec![Source::Unclear; calls.len()];
-    let (mut value, mut source) = (initial, Source::Initial);
-    for entry in order {
-        let Ok(at) = calls.binary_search_by_key(entry, |call| call.entry) else { continue };
-        if calls[at].read.is_none_or(|read| read == value) {
-            sources[at] = source;
-            if let Some(written) = calls[at].written {
-                (value, source) = (written, Source::Of(at as u32));
-            }
-        }
-    }
-    sources
 }

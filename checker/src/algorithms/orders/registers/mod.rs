@@ -14,17 +14,19 @@
 //! of violations proves nothing, and [`Registers::unjudged`] has the reasons. A key that is not
 //! used as a register is left out, with the same consequence.
 //!
-//! Every model holds if it holds for some choice of sources. [`Registers::resolved`] makes such a
-//! choice. There the absence of violations is a proof, and a violation proves nothing.
+//! Every model holds if it holds for some choice of sources. In a store that follows a
+//! [`Choice`], the absence of violations is a proof, and a violation proves nothing.
 //!
 //! Invariants: steps are sorted by invocation; `sessions[s]` holds the steps of `s`, and `rank`
 //! counts from one.
 
 mod calls;
+mod choice;
 
 use hashbrown::HashMap;
 
-use self::calls::{Call, Role, replay};
+use self::calls::{Call, Role};
+pub(crate) use self::choice::Choice;
 use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::numbering::Numbering;
 use crate::keyspace::Keyspace;
@@ -71,6 +73,8 @@ pub(crate) struct Registers<'l> {
     pub(crate) keys: Vec<Option<Text>>,
     /// Entries that read a value that no operation can have written, sorted by invocation.
     pub(crate) thin_air: Vec<u32>,
+    /// The lines of the reads whose source is a guess, ascending.
+    pub(crate) guessed: Vec<u32>,
     /// Keys that cannot be checked completely, with the reason.
     pub(crate) unjudged: Vec<(Option<Text>, Undecided)>,
 }
@@ -102,33 +106,34 @@ impl<'l> Registers<'l> {
 
     /// Builds the store from the operations on `keys_of`.
     pub(crate) fn of_keys(ledger: &'l Ledger, keys_of: &[OfKey]) -> Registers<'l> {
-        Registers::resolved(ledger, keys_of, &HashMap::new())
+        Registers::resolved(ledger, keys_of, None)
     }
 
-    /// Builds the store like [`Registers::of_keys`]. For some keys, `orders` has the numbers of
-    /// their entries in a sequential order, which decides between several possible sources.
+    /// Builds the store like [`Registers::of_keys`]. If there is a `choice`, it decides
+    /// between several possible sources.
     pub(crate) fn resolved(
         ledger: &'l Ledger,
         keys_of: &[OfKey],
-        orders: &HashMap<Option<Text>, Vec<u32>>,
+        choice: Option<&Choice>,
     ) -> Registers<'l> {
         let mut drafts: Vec<Draft> = Vec::new();
         let (steps, sessions, keys) = (Vec::new(), Vec::new(), Vec::new());
-        let (thin_air, unjudged) = (Vec::new(), Vec::new());
-        let mut registers = Registers { ledger, steps, sessions, keys, thin_air, unjudged };
+        let (thin_air, guessed, unjudged) = (Vec::new(), Vec::new(), Vec::new());
+        let mut registers =
+            Registers { ledger, steps, sessions, keys, thin_air, guessed, unjudged };
         let roles: Vec<Role> = ledger.functions().iter().map(Role::of).collect();
         for of in keys_of {
             let entries = of.entries.iter();
             let calls: Result<Vec<Call>, String> = entries
                 .filter_map(|number| Call::of(ledger, &roles, *number).transpose())
                 .collect();
-            let order = orders.get(&of.key).map_or_default(Vec::as_slice);
-            let drawn = calls.and_then(|calls| registers.draw(of, &calls, order, &mut drafts));
+            let drawn = calls.and_then(|calls| registers.draw(of, &calls, choice, &mut drafts));
             if let Err(why) = drawn {
                 registers.unjudged.push((of.key, Reason::UnsupportedOperation.because(why)));
             }
         }
         registers.thin_air.sort_unstable();
+        registers.guessed.sort_unstable();
         registers.number(&drafts);
         registers
     }
@@ -138,7 +143,7 @@ impl<'l> Registers<'l> {
         &mut self,
         of: &OfKey,
         calls: &[Call],
-        order: &[u32],
+        choice: Option<&Choice>,
         drafts: &mut Vec<Draft>,
     ) -> Result<(), String> {
         let written = calls.iter().filter_map(|call| call.written);
@@ -152,7 +157,8 @@ impl<'l> Registers<'l> {
             return Err(format!("line {line}: a register holds one value, not several"));
         }
         let writers = writers(calls, &values);
-        let replayed = replay(calls, self.ledger.initial(of.key), order);
+        let choice = choice.filter(|_| writers.contains(&Source::Unclear));
+        let chosen = choice.map_or_default(|choice| choice.sources(self.ledger, of, calls));
         let mut is_read = vec![false; calls.len()];
         let key = self.keys.len() as u32;
         self.keys.push(of.key);
@@ -178,10 +184,12 @@ impl<'l> Registers<'l> {
                     draft(at, Source::Unclear);
                     continue;
                 };
-                let source = match writers[value] {
-                    Source::Unclear => replayed[at as usize],
-                    only => only,
+                let (source, is_guess) = match (writers[value], chosen.get(at as usize)) {
+                    (Source::Unclear, Some(chosen)) => *chosen,
+                    (source, _) => (source, false),
                 };
+                self.guessed
+                    .extend(is_guess.then(|| self.ledger.entry(calls[at as usize].entry).invoked));
                 draft(at, source);
                 unclear += usize::from(source == Source::Unclear);
                 // An unanswered write whose value was read did happen. If it is a compare-and-set,
@@ -261,13 +269,14 @@ impl<'l> Registers<'l> {
             }
             steps.push(step);
         }
-        let (thin_air, unjudged) = (Vec::new(), Vec::new());
+        let (thin_air, guessed, unjudged) = (Vec::new(), Vec::new(), Vec::new());
         Registers {
             ledger: self.ledger,
             steps,
             sessions,
             keys: self.keys.clone(),
             thin_air,
+            guessed,
             unjudged,
         }
     }
