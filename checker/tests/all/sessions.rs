@@ -265,6 +265,16 @@ fn alternating_reads_break_monotonic_reads() {
 }
 
 #[test]
+fn the_values_that_a_session_read_in_between_are_no_part_of_a_counterexample() {
+    let writes = (1..=20).map(|value| deed(value, 0, Write(value.into())));
+    let reads = (1..=20).chain([1]).map(|value| deed(0, 0, Read(value)));
+    assert_eq!(
+        names(&writes.chain(reads).collect::<Vec<_>>()),
+        [("monotonic reads".to_owned(), 5)]
+    );
+}
+
+#[test]
 fn writes_seen_in_the_wrong_order_lost_monotonic_writes_or_reads() {
     let writes = [deed(0, 0, Write(1)), deed(0, 0, Write(2))];
     let deeds = [&writes[..], &[deed(1, 0, Read(2)), deed(1, 0, Read(1))]].concat();

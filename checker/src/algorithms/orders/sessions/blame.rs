@@ -184,7 +184,22 @@ fn edges(arrows: &Arrows<'_, '_>, cycle: &[u32], drawn: &HashMap<(u32, u32), Arr
     }
     // An edge from a write to itself, through a read of its own value, says nothing.
     edges.retain(|edge| edge.arrow.tail != edge.arrow.head);
+    edges.dedup_by(|next, edge| extend(arrows.registers, &mut edge.arrow, next.arrow));
     edges
+}
+
+/// Extends `arrow` by the `next` one if one pair of reads or of writes of a session proves both.
+fn extend(registers: &Registers<'_>, arrow: &mut Arrow, next: Arrow) -> bool {
+    use SessionGuarantee::{MonotonicReads, MonotonicWrites};
+    let is_one =
+        matches!(arrow.ground, OrderReason::SessionGuarantee(MonotonicReads | MonotonicWrites))
+            && arrow.ground == next.ground
+            && arrow.tail != next.head
+            && registers.is_session_order(arrow.by.0, next.by.1);
+    if is_one {
+        (arrow.head, arrow.by.1) = (next.head, next.by.1);
+    }
+    is_one
 }
 
 /// Combines a path between two writes over auxiliary nodes into one edge.
