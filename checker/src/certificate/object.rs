@@ -241,7 +241,7 @@ impl Kind {
                 return shows_held();
             }
             (Kind::UnorderedQueue, Function::Enqueue) => {
-                *state.counts.entry(argument).or_default() += 1
+                *state.counts.entry(argument).or_default() += 1;
             }
             (Kind::UnorderedQueue, Function::Dequeue) => {
                 return match reply.map(Item::of) {
@@ -253,7 +253,7 @@ impl Kind {
                 return reply.is_none_or(|id| state.counts.insert(Item::of(id), 1).is_none());
             }
             (Kind::Lock | Kind::Mutex, Function::Acquire) if held == Item::Nil => {
-                state.set(process)
+                state.set(process);
             }
             (Kind::Lock, Function::Release) if held == process => state.sequence.clear(),
             (Kind::Mutex, Function::Release) if held != Item::Nil => state.sequence.clear(),

@@ -137,7 +137,9 @@ fn replaced(steps: &[Step], replacing: Replacing) -> impl Iterator<Item = (usize
         let some = &stale[first..stale.len().min(first + 64)];
         (0..).zip(some).for_each(|(bit, it)| of_key[it.key] |= 1 << bit);
         let found = replaced_among(steps, replacing, some, &of_key);
-        some.iter().for_each(|it| of_key[it.key] = 0);
+        for it in some {
+            of_key[it.key] = 0;
+        }
         found
     })
 }

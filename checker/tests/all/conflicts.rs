@@ -186,9 +186,9 @@ impl Scenario {
                 _ if at == count => ("read-replica", earlier),
                 0 | 1 => ("read", earlier),
                 2 | 3 => ("delete", 0),
-                _ => ("write", if seed % 2 == 0 { at } else { 1 + at % 2 }),
+                _ => ("write", if seed.is_multiple_of(2) { at } else { 1 + at % 2 }),
             };
-            let node = (seed % 5 > 0).then(|| rng.random_range(1..3));
+            let node = (!seed.is_multiple_of(5)).then(|| rng.random_range(1..3));
             let (end, is_ok) =
                 (begin + rng.random_range(1..4), at == count || rng.random_bool(0.9));
             calls.push(Call { process: processes[client], node, f, value, begin, end, is_ok });

@@ -61,8 +61,8 @@ impl Precedence {
     }
 
     fn is_skewed_during(&self, began: u64, ended: u64) -> bool {
-        let begun = self.skewed.partition_point(|it| it.start <= ended);
-        self.skewed[..begun].last().is_some_and(|it| began < it.end)
+        let started = self.skewed.partition_point(|it| it.start <= ended);
+        self.skewed[..started].last().is_some_and(|it| began < it.end)
     }
 }
 

@@ -15,7 +15,7 @@ use rand::RngExt;
 use test_size::scaled;
 
 use self::closure::Closure;
-use self::replicas::{Replicas, overlapping, skewed};
+use self::replicas::{Store, overlapping, skewed};
 use crate::stores::{Act, Deed, Draw, deed, deeds, history_of, seeds, seen};
 use crate::support::rng;
 
@@ -73,7 +73,7 @@ fn assert_certified(history: &History, deeds: &[Deed], verdicts: [Verdict; 4], s
     }
 }
 
-const SMALL: Replicas = Replicas {
+const SMALL: Store = Store {
     operations: 11,
     clients: 4,
     replicas: 2,
@@ -90,7 +90,7 @@ fn small_stores_agree_with_brute_force() {
     let (mut invalid, mut second_rounds) = (0, 0);
     for seed in seeds(0..6_000) {
         let rng = &mut rng(seed);
-        let drawn = Replicas { cas: [0, 200][seed as usize % 2], ..SMALL }.run(rng);
+        let drawn = Store { cas: [0, 200][seed as usize % 2], ..SMALL }.run(rng);
         let (known, history) = (seen(&drawn), skewed(&drawn, seed as usize % 3 * 20, rng));
         if known.is_empty() {
             continue;
@@ -118,7 +118,7 @@ fn larger_stores_agree_with_the_transitive_closure() {
     let (mut counts, mut second_rounds) = (HashMap::<_, usize>::new(), 0);
     for seed in seeds(0..500) {
         let rng = &mut rng(seed);
-        let store = Replicas {
+        let store = Store {
             operations: if seed % 16 == 1 { 600 } else { rng.random_range(20..100) },
             clients: rng.random_range(3..20),
             replicas: rng.random_range(2..8),
@@ -209,7 +209,7 @@ fn repeated_values_are_valid_only_if_some_choice_of_sources_is() {
     assert!(guessed > scaled(200), "{guessed}");
 }
 
-const BUSY: Replicas = Replicas {
+const BUSY: Store = Store {
     operations: test_size::quick_or_full(500, 5_000),
     clients: 50,
     replicas: 5,
@@ -228,7 +228,7 @@ const TIGHT: Budget = Budget { configurations: 12, bytes: 1_000, stop: None };
 fn many_short_lived_processes_need_no_search() {
     for (replicas, keys) in [(1, 1), (1, 30), (5, 1), (5, 30)] {
         let rng = &mut rng(1);
-        let mut drawn = Replicas { replicas, keys, ..BUSY }.run(rng);
+        let mut drawn = Store { replicas, keys, ..BUSY }.run(rng);
         let history = overlapping(&drawn, 100, rng);
         assert_eq!(verdicts(&history, &TIGHT), [Verdict::Valid; 4], "{replicas} {keys}");
         let acts = [Act::Write(-1), Act::Write(-2), Act::Read(-1)];
@@ -245,7 +245,7 @@ fn many_short_lived_processes_need_no_search() {
 fn a_stale_read_among_deletes_does_not_leave_the_verdict_open() {
     let rng = &mut rng(1);
     let mut drawn =
-        Replicas { operations: 300, clients: 5, replicas: 1, timeouts: 0, ..BUSY }.run(rng);
+        Store { operations: 300, clients: 5, replicas: 1, timeouts: 0, ..BUSY }.run(rng);
     for deed in &mut drawn {
         deed.act = match deed.act {
             Act::Write(value) if value % 5 == 0 => Act::Write(0),
@@ -262,7 +262,7 @@ fn a_stale_read_among_deletes_does_not_leave_the_verdict_open() {
 fn a_linearizable_history_is_sequential_across_keys_without_a_search() {
     for seed in seeds(0..6_000) {
         let (rng, keys) = (&mut rng(seed), 2 + seed as u32 % 2);
-        let store = Replicas { operations: 20, replicas: 1, keys, cas: 300, lies: 0, ..SMALL };
+        let store = Store { operations: 20, replicas: 1, keys, cas: 300, lies: 0, ..SMALL };
         let history = overlapping(&store.run(rng), seed % 60, rng);
         let finding = Sequential::new("k").within(Budget { bytes: 0, ..TIGHT }).check(&history);
         assert_eq!(finding.verdict(), Verdict::Valid, "seed {seed}: {}", finding.summary);

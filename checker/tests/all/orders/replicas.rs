@@ -13,7 +13,7 @@ use crate::stores::{Act, Deed, history_of};
 
 /// The parameters of a store. Rates are per thousand operations.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Replicas {
+pub(super) struct Store {
     pub(super) operations: usize,
     pub(super) clients: u32,
     pub(super) replicas: usize,
@@ -27,7 +27,7 @@ pub(super) struct Replicas {
     pub(super) counts_by_key: bool,
 }
 
-impl Replicas {
+impl Store {
     /// Returns operations with unique values, each after its causes.
     pub(super) fn run(self, rng: &mut ChaCha8Rng) -> Vec<Deed> {
         // For each replica and key, the timestamp and the value.
