@@ -48,7 +48,7 @@
 //!
 //! Checkers compute with a [`ledger`], a compact table of operations. A [`certificate`] lets others
 //! verify a verdict. Start reading with [`zones`], which decides registers with unique values, then
-//! [`search`], which decides everything else.
+//! [`search`], which works for every model.
 
 mod algorithms;
 mod anomaly_kind;

@@ -6,9 +6,9 @@
 //! search. Queues, sets and counters have algorithms of their own: see `collections`.
 //!
 //! Any other key passes three checks in this order: every value shown has an origin; no
-//! register shows a value that had certainly been replaced; and the search finds a valid order. If
-//! there is no valid order, the history of the key is reduced to the fewest operations that have
-//! none, and these get the established name of their anomaly, if there is one.
+//! register shows a value that had certainly been replaced; and a search finds a valid order (see
+//! `linearizability::decision`). If there is none, the history of the key is reduced to the fewest
+//! operations that have none, and these get the established name of their anomaly, if there is one.
 //!
 //! Source: Herlihy and Wing, "Linearizability", 1990, §3.2 (locality); Horn and Kroening, "Faster
 //! linearizability checking via P-compositionality", 2015.
