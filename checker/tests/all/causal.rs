@@ -238,6 +238,13 @@ fn two_sessions_that_see_two_writes_in_opposite_orders_only_diverge() {
 }
 
 #[test]
+fn a_thin_air_read_hides_no_divergence() {
+    let deeds =
+        [deed(0, 0, Write(1)), deed(1, 0, Cas(7, 2)), deed(0, 0, Read(2)), deed(1, 0, Read(1))];
+    assert_eq!(names(&deeds).1, ["ThinAirRead", "CyclicCF"]);
+}
+
+#[test]
 fn each_author_who_still_sees_the_own_write_diverges() {
     let deeds =
         [deed(0, 0, Write(1)), deed(1, 0, Write(2)), deed(0, 0, Read(2)), deed(1, 0, Read(1))];

@@ -13,8 +13,8 @@
 //! CyclicCF         co with every overwrite (w2 before w1, where w2 →co r and r returned w1) is a cycle
 //! ```
 //!
-//! Every WriteCORead is also a CyclicCF, so the last pattern is sought only in a history without
-//! the others.
+//! Every WriteCORead is also a CyclicCF, so CyclicCF is sought only in a history without
+//! WriteCORead.
 //!
 //! Causal *memory* (WriteHBInitRead, CyclicHB) is not checked. Its happened-before relation is
 //! different for every operation and must be saturated to a fixed point, which takes cubic time or
@@ -69,12 +69,12 @@ pub(crate) fn bad_patterns(
     let reads = uninitialized_reads(&pasts, budget)?;
     anomalies.extend(reads.into_iter().map(|read| write_co_init_read(registers, read)));
     let reads = overwritten_reads(&pasts, budget)?;
-    anomalies.extend(reads.into_iter().map(|read| write_co_read(registers, &pasts, read)));
-    if promise == Causal::Convergence && anomalies.is_empty() {
+    anomalies.extend(reads.iter().map(|read| write_co_read(registers, &pasts, *read)));
+    if promise == Causal::Convergence && reads.is_empty() {
         let mut conflicts = Conflicts::within_sessions(registers);
         if let Arbitration::Cyclic(found) = arbitrate(&pasts, &order, conflicts.edges(), budget)? {
             conflicts.overwrites.extend(found);
-            anomalies = conflicts.cycles();
+            anomalies.extend(conflicts.cycles());
         }
     }
     Ok(anomalies)

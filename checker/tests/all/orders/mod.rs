@@ -245,7 +245,7 @@ fn many_short_lived_processes_need_no_search() {
 fn a_stale_read_among_deletes_does_not_leave_the_verdict_open() {
     let rng = &mut rng(1);
     let mut drawn =
-        Store { operations: 300, clients: 5, replicas: 1, timeouts: 0, ..BUSY }.run(rng);
+        Store { operations: 600, clients: 20, replicas: 1, timeouts: 0, ..BUSY }.run(rng);
     for deed in &mut drawn {
         deed.act = match deed.act {
             Act::Write(value) if value % 5 == 0 => Act::Write(0),
@@ -255,7 +255,7 @@ fn a_stale_read_among_deletes_does_not_leave_the_verdict_open() {
     }
     let first = drawn.iter().find_map(|deed| deed.written().filter(|value| *value > 0)).unwrap();
     drawn.push(deed(99, 0, Act::Read(first)));
-    assert_eq!(verdicts(&overlapping(&drawn, 30, rng), &Budget::default()), [Verdict::Valid; 4]);
+    assert_eq!(verdicts(&overlapping(&drawn, 100, rng), &Budget::default()), [Verdict::Valid; 4]);
 }
 
 #[test]
