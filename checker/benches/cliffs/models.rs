@@ -188,7 +188,7 @@ impl Model {
         argument: &Value,
     ) -> Value {
         let number = |value: &Value| value.as_i64().unwrap();
-        let page = |from: usize, first_number: usize| {
+        let page = |state: &State, from: usize, first_number: usize| {
             let limit = if from == 0 { usize::MAX } else { PAGE };
             let records = state.items.iter().enumerate().skip(from).take(limit);
             records.map(|(index, value)| json!([index + first_number, value])).collect()
@@ -204,15 +204,19 @@ impl Model {
             (_, "add") => state.number += number(argument),
             (Model::Counter | Model::UpDownCounter, _) => return json!(state.number),
             (Model::Siblings, "write") => {
-                return std::mem::replace(&mut state.items, vec![argument.clone()]).into();
+                // A write cannot have read the values of later requests, which are greater.
+                let replaced =
+                    state.items.extract_if(.., |it| number(it) < number(argument)).collect();
+                state.items.push(argument.clone());
+                return replaced;
             }
             (Model::Siblings, _) => return json!(state.items),
             (Model::Log, "send") | (Model::Watch, "write") => {
                 state.items.push(argument.clone());
                 return json!(state.items.len() - usize::from(self == Model::Log));
             }
-            (_, "poll") => return page(number(argument) as usize, 0),
-            (_, "watch") => return page(number(&argument["revision"]) as usize - 1, 1),
+            (_, "poll") => return page(state, number(argument) as usize, 0),
+            (_, "watch") => return page(state, number(&argument["revision"]) as usize - 1, 1),
             (_, "write" | "delete") => state.value = argument.clone(),
             (_, "cas") if state.value == argument[0] => state.value = argument[1].clone(),
             (_, "append") => {
