@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use checker::{Finding, History, Options, Property, CheckSettings, Value, Verdict};
+use checker::{CheckSettings, Finding, History, Options, Property, Value, Verdict};
 
 use crate::report::Cost;
 

@@ -8,8 +8,8 @@ use std::collections::HashMap;
 
 use checker::certificate::{Claim, verify};
 use checker::{
-    Budget, Causal, Checker, History, Linearizability, Property, Sequential, SessionGuarantee,
-    Sessions, CheckSettings, Verdict, canonical,
+    Budget, Causal, CheckSettings, Checker, History, Linearizability, Property, Sequential,
+    SessionGuarantee, Sessions, Verdict, canonical,
 };
 use rand::RngExt;
 use test_size::scaled;
