@@ -35,7 +35,7 @@ macro_rules! built_in {
             $(#[doc = concat!("See [`", stringify!($options), "`].")] $variant($options),)*
             /// A workload of another crate; see [`registry::register`].
             Registered(Registered),
-            /// Any other variant with a `check-command`; see [`WorkloadSpec::without_command`].
+            /// Any other variant with a `check-command`; see [`WorkloadSpec::without_check_command`].
             WithCommand(WithCommand),
         }
 
@@ -135,7 +135,7 @@ impl WorkloadSpec {
     pub fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         let workload = self.build();
         let mut checkers = workload.checkers(replicas, budget);
-        if matches!(self.without_command(), Self::Registered(_))
+        if matches!(self.without_check_command(), Self::Registered(_))
             && !checkers.iter().any(|it| it.needs().checks_activity)
         {
             checkers.insert(0, Box::new(FullActivity(self.keyspace().to_owned())));
@@ -153,7 +153,7 @@ impl WorkloadSpec {
 
     /// Whether the user has asked for such a checker. By default it applies only if there are local reads.
     pub fn demands_local_reads(&self) -> bool {
-        let has_default_checkers = match self.without_command() {
+        let has_default_checkers = match self.without_check_command() {
             Self::Register(it) => it.checkers.is_none(),
             Self::CasRegister(it) => it.checkers.is_none(),
             Self::MvRegister(it) => it.checkers.is_none(),
@@ -170,7 +170,7 @@ impl WorkloadSpec {
     }
 
     /// Returns the variant with the workload's own options. Match on this to tell workloads apart.
-    pub fn without_command(&self) -> &WorkloadSpec {
+    pub fn without_check_command(&self) -> &WorkloadSpec {
         if let Self::WithCommand(spec) = self { &spec.workload } else { self }
     }
 }

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use plan::targets::NodeContext;
 use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, MembershipView};
 use resp::{Endpoint, Reply};
-use store::client::command::ChangeOfMembers;
+use store::client::command::ClusterChangeCommand;
 use store::cluster::map::ClusterMap;
 use workloads::RequestError;
 use workloads::connection::Connection;
@@ -118,7 +118,7 @@ fn to_change_error(error: &RequestError) -> ChangeError {
         RequestError::Unsent(_) => true,
         // The error `UNDECIDED` means that consensus was not reached in time. The change may still be applied later.
         RequestError::Refused(reason) => {
-            !reason.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
+            !reason.trim_start_matches("ERR ").starts_with(ClusterChangeCommand::UNDECIDED)
         }
         RequestError::Timeout | RequestError::Lost(_) | RequestError::Garbled(_) => false,
     };

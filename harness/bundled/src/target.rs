@@ -37,7 +37,7 @@ const SWEEP_OPERATIONS_PER_SECOND: u32 = 900;
 /// The capability to crash a node at a named point in its code.
 pub(crate) const CRASH_POINTS: Capability = Capability::Custom("named crash points");
 /// The capability of a node to refuse a data directory that belongs to another node or cluster.
-pub(crate) const DISK_IDENTITY: Capability =
+pub(crate) const REJECTS_FOREIGN_DISK: Capability =
     Capability::Custom("data directories that identify their node");
 
 /// The bundled store. Its nodes are `schism node` processes.
@@ -63,7 +63,7 @@ impl Target for BundledStore {
                 Capability::BackgroundWork, // Nodes report whether replication work is pending.
                 Capability::Upgrade,
                 CRASH_POINTS,
-                DISK_IDENTITY,
+                REJECTS_FOREIGN_DISK,
                 PLANTED_BUGS,
             ],
             needs_sandbox: false, // The store injects clock and disk faults itself.
@@ -93,7 +93,7 @@ impl Target for BundledStore {
     }
 
     fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
-        validate::store_options(suite)
+        validate::validate_store_options(suite)
     }
 
     async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {

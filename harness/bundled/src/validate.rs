@@ -15,7 +15,7 @@ use workloads::{Datatype, WorkloadSpec};
 /// tombstones are collected, which contacts every node).
 const TIMER_MIN: Duration = Duration::from_millis(10);
 
-pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
+pub(super) fn validate_store_options(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     if cluster.timeout.is_zero() {
         return Err(ValidationError::at(
@@ -64,7 +64,7 @@ pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
 fn validate_expiry(suite: &Suite) -> Result<(), ValidationError> {
     for entry in &suite.workloads {
         // `without_command` unwraps a workload that has an external command attached.
-        if let WorkloadSpec::Register(options) = entry.workload.without_command()
+        if let WorkloadSpec::Register(options) = entry.workload.without_check_command()
             && options.expiry
             && let Some(keyspace) = suite.cluster.keyspaces.get(&options.keyspace)
             && (keyspace.quorum == Quorum::Sloppy || keyspace.policy == Policy::Siblings)

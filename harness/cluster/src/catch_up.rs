@@ -204,7 +204,7 @@ async fn await_replication(name: &str, server: &NodeProbe, nodes: &BTreeMap<Stri
         None => probe.node.group().serves_clients,
     });
     if nodes.len() == 1
-        || !group.ready_made.map_or(group.serves_clients, |it| it.can_query_role)
+        || !group.ready_made.map_or(group.serves_clients, |it| it.can_query_leadership)
         || !server.target.supports(Capability::Leader)
     {
         return;

@@ -47,7 +47,7 @@ impl Clock<'_> {
 
     /// Returns how many of the server's clock calls the skew in `slot` has changed. Returns `None` if the server
     /// applies skews itself, in which case [`Clock::read`] measures the effect.
-    pub fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
+    pub fn skewed_call_count(mut self, slot: SkewSlot) -> Result<Option<u64>> {
         self.request(ClockRequest::SkewedReads(slot.0))
     }
 

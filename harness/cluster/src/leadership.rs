@@ -159,7 +159,7 @@ impl Cluster {
         let address = self.links.network.ip(name).to_string();
         let primary = self.node(name)?.probe.node.clone();
         let is_peer =
-            |node: &&mut Node| node.probe.node.group().shares_target_with(primary.group());
+            |node: &&mut Node| node.probe.node.group().is_in_same_cluster_as(primary.group());
         let mut peers = self.nodes.values_mut().filter(is_peer);
         peers.try_for_each(|node| node.write_file("leader", address.clone()))
     }

@@ -79,7 +79,7 @@ pub struct Cluster {
     /// The suite and all random choices of this run.
     pub plan: Arc<Plan>,
     /// The tested nodes, grouped by role. `all_groups` also has the groups of support services and jobs.
-    pub groups: Arc<[NodeGroup]>,
+    pub tested_groups: Arc<[NodeGroup]>,
     all_groups: Arc<[NodeGroup]>,
     /// The system under test.
     pub target: Arc<ResolvedTarget>,

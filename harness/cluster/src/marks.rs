@@ -15,7 +15,7 @@ use plan::targets::MarkSource;
 use regex_lite::Regex;
 use results::RunDirectory;
 use results::marks::{Hits, Marks};
-use sandbox::home::LOG;
+use sandbox::home::LOG_FILE;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -131,7 +131,7 @@ pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Resul
     }
     // Count matches, but keep 0 example lines. A node that never started has no log, and is skipped.
     for node_dir in &node_dirs {
-        let Some(search) = Search::run(&node_dir.join(LOG), &patterns, 0)? else { continue };
+        let Some(search) = Search::run(&node_dir.join(LOG_FILE), &patterns, 0)? else { continue };
         for (name, matches) in log_marks.iter().zip(search.matches) {
             marks.entry(name.clone()).and_modify(|mark| mark.hits += matches.count);
         }

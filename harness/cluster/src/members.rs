@@ -90,7 +90,7 @@ impl Members<'_> {
         let mut snapshot = MembershipSnapshot {
             datacentres,
             busy,
-            replicas: group.min_members,
+            replication_factor: group.min_members,
             ..MembershipSnapshot::default()
         };
         for name in &group.nodes {
@@ -101,7 +101,7 @@ impl Members<'_> {
                     api.configuration(&node.probe.node)?;
                 weight = weights.get(name).copied().unwrap_or(1);
                 let replication_factors = keyspaces.values().map(|keyspace| keyspace.n);
-                snapshot.replicas = replication_factors.max().unwrap_or(1);
+                snapshot.replication_factor = replication_factors.max().unwrap_or(1);
             }
             if let MemberState::Spare(_) = node.member_state {
                 snapshot.spares.insert(name.clone(), weight);

@@ -11,7 +11,7 @@ const DEFAULT_REMEDY: &str =
 /// Returns an error message if a node that had a disk fault has read data from outside its data directory since. The
 /// check at the end of the fault can miss such a read: a node may load its data on demand, or may have no health check
 /// and so seem ready before it has loaded anything.
-pub fn find_late_outside_read(cluster: &mut Cluster) -> Result<Option<String>> {
+pub fn find_read_outside_disk_after_fault(cluster: &mut Cluster) -> Result<Option<String>> {
     for node in cluster.watched_disks.clone() {
         if let Some(outside_file) = cluster.disk(&node)?.locate_data()?.recovered_from {
             return Ok(Some(describe_outside_read(cluster, &node, &outside_file)));

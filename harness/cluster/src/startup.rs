@@ -22,7 +22,7 @@ use sandbox::image::{Guest, Image, Rootfs};
 use workloads::Driver;
 
 use super::hosts::NodeCall;
-use super::instance::{Instance, MachineRequest, disk_of, schism_binary, write_file};
+use super::instance::{Instance, MachineRequest, data_directory_of, schism_binary, write_file};
 use super::machine::Machine;
 use super::members::MemberState;
 use super::network::Network;
@@ -63,7 +63,7 @@ impl Cluster {
             target: plan.suite.cluster.target(),
             hosts_file: String::new(),
             plan: Arc::new(plan.clone()),
-            groups: plan.suite.tested_groups().into(), // Only the groups of the nodes under test.
+            tested_groups: plan.suite.tested_groups().into(), // Only the groups of the nodes under test.
             timeouts: plan.suite.timeouts,
             watched_disks: BTreeSet::new(), // The nodes that have had a disk fault.
             disk_space: DiskSpaceWatch::new(directory.path()),
@@ -269,7 +269,7 @@ impl Cluster {
             link_address: self.links.network.peer_address(&it, name),
             name: it,
         };
-        let mut data = disk_of(&home);
+        let mut data = data_directory_of(&home);
         if let Some(NodeGroup { image: Some(image), volume: Some(volume), .. }) = group(name) {
             data.extend(&Image::open(image)?.locate_volume(volume, &home)?);
         }

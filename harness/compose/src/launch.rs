@@ -9,7 +9,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use sandbox::home::disk_of;
+use sandbox::home::data_directory_of;
 use sandbox::image::{Content, HealthCheck, HealthTimes, Image, Mount, RunOptions};
 
 use crate::project::{self, Volume};
@@ -200,5 +200,5 @@ impl Container {
 }
 
 fn disk(run: &Path, node: &str) -> PathBuf {
-    disk_of(&run.join("nodes").join(node))
+    data_directory_of(&run.join("nodes").join(node))
 }

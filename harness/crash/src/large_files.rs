@@ -11,7 +11,7 @@ use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use sandbox::disk::DataDirectory;
 use sandbox::disk::recording::{RecorderOptions, Recording, Snapshot, WorkingCopy};
 
-use crate::{Check, Outcome, STATE};
+use crate::{Check, Outcome, STATE_DIR};
 
 /// Less data than this is written again for each state.
 pub(crate) const BYTES_MIN: u64 = 16 << 20;
@@ -55,7 +55,7 @@ impl LargeFiles {
         let data = home.join(DataDirectory::NAME);
         let copied_bytes = self
             .copy
-            .replace(files, &data, &home.join(STATE))
+            .replace(files, &data, &home.join(STATE_DIR))
             .context("failed to write a crash state")?;
         let copy_time = start.elapsed();
         let is_copied = copied_bytes >= BYTES_MIN;

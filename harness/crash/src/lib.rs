@@ -25,7 +25,7 @@ pub use report::Report;
 pub use saved::{SavedCause, SavedState};
 pub use search::{Fault, Monitor, Options, Search};
 pub use subject::{
-    ACKNOWLEDGED, Check, NeedsLiveRuns, Outcome, Recorded, STATE, Steps, Subject, SubjectSpec,
-    Symptom, SymptomKind, UsageError,
+    ACKNOWLEDGED_FILE, Check, NeedsLiveRuns, Outcome, Recorded, STATE_DIR, Steps, Subject,
+    SubjectSpec, Symptom, SymptomKind, UsageError,
 };
 pub use worker::{WORKER_COMMAND, serve};

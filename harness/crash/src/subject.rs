@@ -14,17 +14,17 @@ use serde::{Deserialize, Serialize};
 use crate::Commands;
 
 /// The file with the workload's output or history, beside a recording or a saved state.
-pub const ACKNOWLEDGED: &str = "acknowledged";
+pub const ACKNOWLEDGED_FILE: &str = "acknowledged";
 /// Where a subject finds the state to check, within its own directory.
-pub const STATE: &str = "state";
+pub const STATE_DIR: &str = "state";
 
 /// A program under test. Its directory has the same path in every worker.
 pub trait Subject {
     /// Runs the workload on a recorded disk, restarts the program, and checks it. It is the worker's only request.
     fn record(&mut self, options: RecorderOptions) -> Result<Recorded>;
-    /// Starts the program on the files in [`STATE`], which it moves, and checks it.
+    /// Starts the program on the files in [`STATE_DIR`], which it moves, and checks it.
     fn check(&mut self, check: &Check) -> Result<Outcome>;
-    /// Saves the logs of the last check in `directory`, and as [`ACKNOWLEDGED`] what it was checked against.
+    /// Saves the logs of the last check in `directory`, and as [`ACKNOWLEDGED_FILE`] what it was checked against.
     fn save_evidence(&mut self, directory: &Path, repeat: &str) -> Result<()>;
 }
 
@@ -107,7 +107,7 @@ pub struct Check {
     pub steps: Steps,
     /// Shortens the subject's own timeouts.
     pub timeout: Option<Duration>,
-    /// Records the check. [`ACKNOWLEDGED`] beside that recording continues the workload's.
+    /// Records the check. [`ACKNOWLEDGED_FILE`] beside that recording continues the workload's.
     pub recorder: Option<RecorderOptions>,
 }
 

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::large_files::LargeFiles;
 use crate::scratch::{Scratch, Storage};
-use crate::{Check, Outcome, Recorded, STATE, Subject, SubjectSpec, UsageError};
+use crate::{Check, Outcome, Recorded, STATE_DIR, Subject, SubjectSpec, UsageError};
 
 /// The hidden command of `schism` that calls [`serve`].
 pub const WORKER_COMMAND: &str = "crash-worker";
@@ -104,7 +104,7 @@ impl<'a> Worker<'a> {
 
     /// Returns where the next check expects its files.
     pub(crate) fn state(&self) -> PathBuf {
-        self.directory.join(STATE)
+        self.directory.join(STATE_DIR)
     }
 
     pub(crate) fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {

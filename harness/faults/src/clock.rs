@@ -164,7 +164,7 @@ impl Clock {
     fn record_skewed_reads(&self, slot: SkewSlot, cx: &mut FaultContext<'_>) -> Result<()> {
         let node = &self.act.node;
         let failure = cx.cluster.clock(node)?.patch_vdso()?;
-        let Some(reads) = cx.cluster.clock(node)?.skewed_reads(slot)? else { return Ok(()) };
+        let Some(reads) = cx.cluster.clock(node)?.skewed_call_count(slot)? else { return Ok(()) };
         cx.evidence.set_effective(reads > 0);
         cx.evidence.note("wrong times shown", reads);
         if reads == 0 {
@@ -188,7 +188,7 @@ impl Nemesis for Clock {
             cx.evidence.note(FaultWindow::REASON, why);
             return Ok(());
         };
-        self.counts_server_reads = cx.cluster.clock(node)?.skewed_reads(slot)?.is_some();
+        self.counts_server_reads = cx.cluster.clock(node)?.skewed_call_count(slot)?.is_some();
         if !self.counts_server_reads {
             self.pending_reading = Some(cx.cluster.clock(node)?.read()?);
         }
@@ -207,7 +207,7 @@ impl Nemesis for Clock {
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
-        let Some(slot) = self.slot else { return Ok(Healed::Over) };
+        let Some(slot) = self.slot else { return Ok(Healed::Done) };
         self.record_clock_reading(slot, LAST_READING_TIMEOUT, &mut cx).await?;
         self.record_skewed_reads(slot, &mut cx)?;
         if cx.evidence.notes().is_empty() {
@@ -224,6 +224,6 @@ impl Nemesis for Clock {
                 cx.cluster.clock(node)?.others_ahead_micros(slot, lasted)?.div_ceil(1_000);
             cx.evidence.note(FaultWindow::AHEAD_MS, own_ahead_ms.saturating_add(others_ms));
         }
-        Ok(Healed::Over)
+        Ok(Healed::Done)
     }
 }

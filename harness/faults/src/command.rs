@@ -308,7 +308,7 @@ impl Nemesis for Command {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         self.is_heal_requested = true;
         self.poll(cx).await?;
-        Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
+        Ok(if self.is_over() { Healed::Done } else { Healed::StillRunning })
     }
 
     fn progress(&self) -> FaultProgress {

@@ -114,7 +114,7 @@ impl Nemesis for Corruption {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_killed {
-            return Ok(Healed::Over); // There is no restart to wait for.
+            return Ok(Healed::Done); // There is no restart to wait for.
         }
         let node = from_ref(&self.act.node);
         if !self.is_corrupted {

@@ -88,7 +88,7 @@ impl Nemesis for CrashLoop {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if self.kills == 0 {
             cx.evidence.note("after the last start", NOT_RUNNING);
-            return Ok(Healed::Over);
+            return Ok(Healed::Done);
         }
         Ok(Healed::Started(vec![self.node.clone()]))
     }

@@ -339,7 +339,7 @@ impl Nemesis for CrashPoint {
         self.advance(true, &mut cx).await?;
         self.command.shutdown().await;
         if !self.has_killed {
-            return Ok(Healed::Over);
+            return Ok(Healed::Done);
         }
         Healed::restart(from_ref(&self.act.node), cx.cluster).await
     }

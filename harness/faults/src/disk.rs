@@ -159,7 +159,7 @@ impl Nemesis for Disk {
         if failed > 0 && exits.is_none() {
             exits = Some(cx.cluster.power_off(node).await?);
         }
-        let Some(exits) = exits else { return Ok(Healed::Over) };
+        let Some(exits) = exits else { return Ok(Healed::Done) };
         let exit = exits.into_values().next().flatten();
         let ended = exit.map_or_else(|| "it had given up".to_owned(), |exit| exit.to_string());
         cx.evidence.note("switched off", ended);

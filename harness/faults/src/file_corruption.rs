@@ -208,7 +208,7 @@ impl Nemesis for FileCorruption {
             || self.act.mode == CorruptionMode::OldCopy
                 && !kill_node(&mut cx, &self.act.node).await?
         {
-            return Ok(Healed::Over);
+            return Ok(Healed::Done);
         }
         let FileCorruptionAct { node, files, mode } = &self.act;
         if cx.cluster.tested_nodes().count() == 1 {

@@ -142,6 +142,6 @@ impl Nemesis for Hold {
         if dropped > 0 {
             cx.evidence.note("packets dropped", dropped);
         }
-        Ok(Healed::Over)
+        Ok(Healed::Done)
     }
 }

@@ -189,6 +189,6 @@ impl Nemesis for Impair {
         let after = cx.cluster.links().packet_counters();
         cx.cluster.links().heal(cx.fault)?;
         measure_links(&self.act, &self.counters_at_start, &after, cx.evidence);
-        Ok(Healed::Over)
+        Ok(Healed::Done)
     }
 }

@@ -300,7 +300,7 @@ impl Nemesis for LoseDatacentre {
             self.stage = Stage::Over;
             cx.evidence.note("not applied", &*self.wait_reason.borrow());
         }
-        Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
+        Ok(if self.is_over() { Healed::Done } else { Healed::StillRunning })
     }
 
     fn progress(&self) -> FaultProgress {

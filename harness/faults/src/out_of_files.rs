@@ -79,6 +79,6 @@ impl Nemesis for OutOfFiles {
             return Ok(Healed::Started(vec![self.node.clone()]));
         }
         cx.evidence.note("a new client, afterwards", NOT_RUNNING);
-        Ok(Healed::Over)
+        Ok(Healed::Done)
     }
 }

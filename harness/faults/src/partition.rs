@@ -183,7 +183,7 @@ impl Nemesis for Partition {
         cx.cluster.links().heal(cx.fault)?;
         let after = cx.cluster.links().dropped()?;
         record_dropped_packets(&self.grudge, &self.dropped_at_start, &after, cx.evidence);
-        Ok(Healed::Over)
+        Ok(Healed::Done)
     }
 }
 

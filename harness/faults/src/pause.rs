@@ -68,7 +68,7 @@ impl Nemesis for Pause {
             states.insert(node.clone(), thread_states(cx.cluster.resume(node).await?));
         }
         cx.evidence.note_each("threads when resumed", &states);
-        Ok(Healed::Over) // The fault has ended, and there is no recovery to wait for.
+        Ok(Healed::Done) // The fault has ended, and there is no recovery to wait for.
     }
 }
 

@@ -118,6 +118,6 @@ impl Nemesis for PortPartition {
             let why = format!("the nodes sent each other nothing on port {port}");
             cx.evidence.note(FaultWindow::REASON, why); // Tells the user why the fault had no effect.
         }
-        Ok(Healed::Over)
+        Ok(Healed::Done)
     }
 }

@@ -149,6 +149,6 @@ impl Nemesis for Reset {
             let unchecked = "whether nodes resend lost data: a `reset` hit only idle connections";
             cx.evidence.note_unchecked(unchecked);
         }
-        Ok(Healed::Over)
+        Ok(Healed::Done)
     }
 }

@@ -218,7 +218,7 @@ impl Nemesis for RollingRestart {
         self.pending.clear();
         let stopping = self.stopping.iter().map(|(node, _)| node.clone());
         let nodes = stopping.chain(self.recovering.take().map(|it| it.node.clone())).collect_vec();
-        Ok(if nodes.is_empty() { Healed::Over } else { Healed::Started(nodes) })
+        Ok(if nodes.is_empty() { Healed::Done } else { Healed::Started(nodes) })
     }
 
     fn is_over(&self) -> bool {

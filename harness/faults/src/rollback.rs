@@ -73,7 +73,7 @@ impl Nemesis for Rollback {
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         if self.stage != Stage::Copied || !kill_node(&mut cx, &self.node).await? {
-            return Ok(Healed::Over);
+            return Ok(Healed::Done);
         }
         let changed_files = cx.cluster.disk(&self.node)?.roll_back()?;
         cx.evidence.set_effective(changed_files > 0);

@@ -78,7 +78,7 @@ impl Nemesis for SlowStart {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_killed {
             cx.evidence.note("after its restart", NOT_RUNNING);
-            return Ok(Healed::Over); // There is nothing to wait for.
+            return Ok(Healed::Done); // There is nothing to wait for.
         }
         cx.cluster.resume(&self.node).await?;
         Ok(Healed::Started(vec![self.node.clone()])) // The scheduler now waits until the node answers.

@@ -64,7 +64,7 @@ impl Nemesis for Wipe {
     /// Starts the node again. The fault counts as effective only if it removed files and the directory is still empty.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_killed_node {
-            return Ok(Healed::Over);
+            return Ok(Healed::Done);
         }
         let entries = cx.cluster.disk(&self.node)?.count_entries()?;
         let was_erased = cx.evidence.shows_effect();

@@ -9,18 +9,18 @@ use workloads::Protocol;
 
 use super::fault::FaultKind;
 use super::suite::{PlantedBug, ValidationError, ValidationResult};
-use super::targets::{Description, ReadyMadeTarget, Target, TargetSpec};
+use super::targets::{BuiltInTarget, Description, Target, TargetSpec};
 
 /// Builds a target from a YAML description. The second argument is the built-in target that its key `like` extends.
 pub type BuildTarget =
-    fn(&Description, Option<&ReadyMadeTarget>) -> ValidationResult<Arc<dyn Target>>;
+    fn(&Description, Option<&BuiltInTarget>) -> ValidationResult<Arc<dyn Target>>;
 
 /// Everything that suites can name.
 pub struct Registry {
     /// The targets that are written in Rust. The first is the default.
     pub targets: Vec<Arc<dyn Target>>,
     /// The built-in targets that are written in YAML, such as etcd. The code calls them *ready-made*.
-    pub ready_made: &'static [ReadyMadeTarget],
+    pub ready_made: &'static [BuiltInTarget],
     /// Builds the targets that YAML or a Compose file describes.
     pub build_target: BuildTarget,
     /// The built-in faults. Their order affects which suite `schism explore` generates from a seed.
@@ -74,12 +74,12 @@ fn rust_target(name: &str) -> Option<Arc<dyn Target>> {
 }
 
 /// Returns the built-in targets that are written in YAML.
-pub fn ready_made_targets() -> &'static [ReadyMadeTarget] {
+pub fn ready_made_targets() -> &'static [BuiltInTarget] {
     read_registry().ready_made
 }
 
 /// Returns the YAML target of this name, unless a Rust target has replaced it.
-pub fn find_ready_made(name: &str) -> Option<&'static ReadyMadeTarget> {
+pub fn find_ready_made(name: &str) -> Option<&'static BuiltInTarget> {
     ready_made_targets().iter().find(|target| target.name == name && rust_target(name).is_none())
 }
 

@@ -47,7 +47,7 @@ pub struct Script {
     /// The operations that each worker has yet to send.
     pending_by_worker: Vec<VecDeque<Invocation>>,
     /// For each copy, how many of its operations have ended. Workers compare this with [`ScriptLine::after`].
-    ended: Vec<Arc<AtomicU64>>,
+    ended_operation_counter: Vec<Arc<AtomicU64>>,
 }
 
 impl Script {
@@ -70,13 +70,13 @@ impl Script {
             }
         }
         let ended = (0..copies).map(|_| Arc::default()).collect();
-        Some(Script { pending_by_worker: queues, ended })
+        Some(Script { pending_by_worker: queues, ended_operation_counter: ended })
     }
 
     /// Returns the counter of ended operations of the copy to which `worker` belongs.
-    pub fn ended(&self, worker: u32) -> Arc<AtomicU64> {
-        let clients = self.pending_by_worker.len() / self.ended.len();
-        self.ended[worker as usize / clients].clone()
+    pub fn ended_operation_counter(&self, worker: u32) -> Arc<AtomicU64> {
+        let clients = self.pending_by_worker.len() / self.ended_operation_counter.len();
+        self.ended_operation_counter[worker as usize / clients].clone()
     }
 }
 
@@ -90,7 +90,8 @@ impl Generator for Script {
             && event.kind != Kind::Invoke
         {
             // As in Jepsen, a worker's process number modulo the number of workers is always the worker's own number.
-            self.ended(process % self.pending_by_worker.len() as u32).fetch_add(1, Relaxed);
+            self.ended_operation_counter(process % self.pending_by_worker.len() as u32)
+                .fetch_add(1, Relaxed);
         }
     }
 }

@@ -5,7 +5,7 @@
 use anyhow::Result;
 use checker::Reason;
 use checker::notes::{MarkHits, Marks};
-use cluster::off_disk::find_late_outside_read;
+use cluster::off_disk::find_read_outside_disk_after_fault;
 use cluster::{Cluster, marks};
 use results::events::Journal;
 use workloads::{Invocation, RunHooks, Workload};
@@ -19,7 +19,7 @@ use crate::quiesce::await_quiescence;
 use crate::quiesce::slow_start::await_responsive_nodes;
 use crate::supervisor::{
     LeaderChanges, MachineLoad, RunContext, Supervisor, assertions, await_ready_nodes,
-    await_stable_nodes, idle_replicas,
+    await_restarted_nodes_stable, idle_replicas,
 };
 use crate::timeline::container_workloads::ContainerWorkloads;
 use crate::timeline::run_timeline;
@@ -74,8 +74,8 @@ impl<'r> Conductor<'r> {
         if plan.suite.workloads.is_empty() {
             await_ready_nodes(supervisor).await?;
             // Record any period without a single leader that is still going on.
-            supervisor.elections.record_open_periods()?;
-            return await_stable_nodes(supervisor).await;
+            supervisor.elections.record_ongoing_unsettled_periods()?;
+            return await_restarted_nodes_stable(supervisor).await;
         }
         if !containers.has_workload_exited(supervisor) {
             await_responsive_nodes(supervisor, &mut timer, &generators).await?;
@@ -84,7 +84,7 @@ impl<'r> Conductor<'r> {
         let mut settled_state = await_quiescence(supervisor, &mut timer).await?;
 
         // Wait for containers that generate their own load, because they may end with a check.
-        containers.await_self_driven(supervisor).await?;
+        containers.await_self_driven_exits(supervisor).await?;
         let final_checks = |it: &dyn Workload| it.hooks().map_or_default(RunHooks::final_checks);
         invoke_serially(supervisor, "checks", final_checks).await?;
         containers.record_gaps(supervisor)?;
@@ -102,17 +102,17 @@ impl<'r> Conductor<'r> {
         } else if is_quiescent && !containers.has_workload_exited(supervisor) {
             probe_availability(supervisor, &timer, &generators).await?;
         }
-        await_stable_nodes(supervisor).await?;
+        await_restarted_nodes_stable(supervisor).await?;
         // A replica of a service that received no traffic was not tested, so record a gap for it.
         idle_replicas::record_gaps(supervisor)?;
         // If a node reads data from outside the disk that the harness controls, disk faults did not test that data.
-        if let Some(reason) = find_late_outside_read(&mut supervisor.cluster)? {
+        if let Some(reason) = find_read_outside_disk_after_fault(&mut supervisor.cluster)? {
             recorder.record_gap(Reason::DataOutsideDisk.because(&reason))?;
         }
         if let Some(changes) = leaders.summarize(&supervisor.cluster).await {
             recorder.record_note(&changes)?;
         }
-        supervisor.finish_elections().await
+        supervisor.await_and_record_elections().await
     }
 
     /// Awaits `work` after the phases, and records any node that crashes meanwhile.
@@ -166,7 +166,7 @@ impl Drop for Conductor<'_> {
             return;
         }
         let _ = self.machine_load.record_if_missing(recorder);
-        let _ = self.supervisor.elections.record_open_periods();
+        let _ = self.supervisor.elections.record_ongoing_unsettled_periods();
         let _ = self.record_log_matches();
         let _ = assertions::record(recorder, &self.supervisor.cluster.local_assertions(), clients);
     }

@@ -37,7 +37,7 @@ const HARNESS_FILES: &[&str] = &[
     "clock",
     "exit",
     crate::antithesis::PARENT,
-    crate::home::LOG,
+    crate::home::LOG_FILE,
 ];
 
 macro_rules! patterns {

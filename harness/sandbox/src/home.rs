@@ -10,12 +10,12 @@ use anyhow::{Context, Result, ensure};
 use crate::disk::DataDirectory;
 
 /// The output of a node, in its directory.
-pub const LOG: &str = "node.log";
+pub const LOG_FILE: &str = "node.log";
 /// The kernel's limit for one path.
 const SYMLINKS_MAX: usize = 40;
 
 /// Returns the data directory of the node whose directory is `home`.
-pub fn disk_of(home: &Path) -> PathBuf {
+pub fn data_directory_of(home: &Path) -> PathBuf {
     home.join(DataDirectory::NAME)
 }
 

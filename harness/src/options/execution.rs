@@ -57,7 +57,7 @@ impl ExecutorOptions {
     }
 
     /// Returns an executor that gives cancelled runs time to check the history that they have recorded so far.
-    pub(crate) fn graceful_executor(
+    pub(crate) fn executor_with_grace_period(
         &self,
         network_mode: NetworkMode,
         checkers: CheckerOptions,

@@ -32,7 +32,7 @@ use results::sweep::{Samples, Sweep};
 use run::checking::read_history;
 
 pub use self::axes::Axes;
-pub use self::dynamo::{DynamoTable, SweepSubject};
+pub use self::dynamo::{DynamoOptions, SweepSubject};
 pub use self::faults::{Fault, FaultSelection};
 pub use self::grid::{Cell, Grid};
 pub use self::table::Table;

@@ -85,7 +85,7 @@ impl<'c> CellTally<'c> {
         let checkers = listed.map(|finding| &finding.checker).unique();
         let mut properties =
             checkers.map(|checker| self.property(keyspace, checker, samples)).collect_vec();
-        if samples.baseline_fails() {
+        if samples.fails_without_faults() {
             downgrade_to_unknown(&mut properties);
         }
         // Three fields warn of distorted measurements: many operations were sent late (`fell_behind`), the machine was

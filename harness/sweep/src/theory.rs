@@ -45,7 +45,7 @@ pub(super) fn expected_verdict(
 ) -> Option<Expected> {
     let (quorum, settings) = (quorum(suite, keyspace)?, suite.cluster.keyspaces.get(keyspace)?);
     let entry = suite.workloads.iter().find(|entry| entry.workload.keyspace() == keyspace)?;
-    let workload = entry.workload.without_command(); // Unwraps a workload that names its own client command.
+    let workload = entry.workload.without_check_command(); // Unwraps a workload that names its own client command.
     let is_register = matches!(workload, WorkloadSpec::Register(_));
     // The policy `siblings` keeps concurrent values. The rules assume that register workloads never use it, that all
     // others do, and that it has the default kind of version vector (`causality`).

@@ -16,14 +16,14 @@ pub mod yaml;
 use std::sync::Arc;
 
 use plan::suite::ValidationResult;
-use plan::targets::{Description, ReadyMadeTarget, Target};
+use plan::targets::{BuiltInTarget, Description, Target};
 
 use self::compose::ComposeTarget;
 use self::yaml::YamlTarget;
 
 macro_rules! yaml {
     ($name:literal, $install:literal) => {
-        ReadyMadeTarget {
+        BuiltInTarget {
             name: $name,
             install_hint: $install,
             python_package: None,
@@ -33,7 +33,7 @@ macro_rules! yaml {
 }
 
 /// The built-in YAML targets, each with installation advice and the Python package that its client needs.
-pub const YAML_TARGETS: &[ReadyMadeTarget] = &[
+pub const YAML_TARGETS: &[BuiltInTarget] = &[
     yaml!("etcd", "Debian: apt-get install etcd-server"),
     yaml!("redis", "Debian: apt-get install redis-server"),
     yaml!("postgres", "Debian: apt-get install postgresql"),
@@ -62,7 +62,7 @@ pub const YAML_TARGETS: &[ReadyMadeTarget] = &[
 /// naming it in its key `like`. `base` is then that built-in target.
 pub fn build(
     overrides: &Description,
-    base: Option<&ReadyMadeTarget>,
+    base: Option<&BuiltInTarget>,
 ) -> ValidationResult<Arc<dyn Target>> {
     Ok(match &overrides.compose {
         Some(compose) => Arc::new(ComposeTarget::new(compose, overrides)?),

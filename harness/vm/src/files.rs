@@ -154,7 +154,7 @@ pub(crate) fn list(directory: &Path) -> io::Result<BTreeMap<String, u32>> {
 pub(crate) fn list_logs(run: &Path) -> Vec<String> {
     let mut logs = vec!["history.jsonl".to_owned(), "events.jsonl".to_owned()];
     for node in list(&run.join("nodes")).unwrap_or_default().keys() {
-        logs.push(format!("nodes/{node}/{}", sandbox::home::LOG));
+        logs.push(format!("nodes/{node}/{}", sandbox::home::LOG_FILE));
     }
     logs
 }

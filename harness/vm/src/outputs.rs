@@ -46,7 +46,7 @@ impl Outputs<'_> {
         let path = self.prepare(relative)?;
         if let Some(target) = &attributes.link_target {
             // The host writes its reports above this depth, and reads the logs.
-            if relative.iter().count() > 2 && !relative.ends_with(sandbox::home::LOG) {
+            if relative.iter().count() > 2 && !relative.ends_with(sandbox::home::LOG_FILE) {
                 symlink(target, path)?;
             }
             return Ok(());

@@ -32,7 +32,7 @@ impl SecretScanner {
     }
 
     /// Returns the name of a secret that `path` held when the run ended, and that is no longer known.
-    pub fn forgotten_secret_in(&self, path: &Path) -> io::Result<Option<&str>> {
+    pub fn unmaskable_secret_in(&self, path: &Path) -> io::Result<Option<&str>> {
         let recorded = self.inventory.secrets.get(path.strip_prefix(&self.run).unwrap_or(path));
         Ok(match recorded {
             Some(name) if search(path)?.is_none() => Some(name),

@@ -36,7 +36,7 @@ impl Scope {
     }
 
     /// Returns what `history` records as not checked.
-    pub fn gaps_in(history: &checker::History) -> Vec<String> {
+    pub fn not_checked_in(history: &checker::History) -> Vec<String> {
         crate::run::not_checked::list(history)
     }
 

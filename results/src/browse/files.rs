@@ -26,7 +26,7 @@ struct Page<'a> {
 }
 
 /// Renders the directory at `path` below the served one.
-pub fn files(path: &str, entries: &[FileEntry]) -> Result<String, RenderError> {
+pub fn directory_page(path: &str, entries: &[FileEntry]) -> Result<String, RenderError> {
     let names: Vec<&str> = path.split('/').filter(|name| !name.is_empty()).collect();
     let crumb = |depth: usize| (names[depth], directory_url(&names[..=depth].join("/")));
     let row = |entry: &FileEntry| match entry {

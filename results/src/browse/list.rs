@@ -74,7 +74,7 @@ impl<'a> Filter<'a> {
 }
 
 /// Renders the page of the runs that `query` asks for.
-pub fn list(catalogue: &Catalogue, query: &Query) -> Result<String, RenderError> {
+pub fn run_list_page(catalogue: &Catalogue, query: &Query) -> Result<String, RenderError> {
     let selected = query.select(&catalogue.runs);
     let pages = selected.len().div_ceil(ON_A_PAGE).max(1);
     let page = query.page.clamp(1, pages);

@@ -19,15 +19,15 @@ use askama::Template;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 pub use self::difference::Difference;
-pub use self::files::{FileEntry, files};
-pub use self::list::{Catalogue, list};
+pub use self::files::{FileEntry, directory_page};
+pub use self::list::{Catalogue, run_list_page};
 pub use self::query::Query;
 pub use self::run::{ListedRun, State};
 
 use crate::report::files::RenderError;
 
 /// The beginning of the URL of every file.
-pub const FILES: &str = "/files/";
+pub const FILES_URL_PREFIX: &str = "/files/";
 
 /// The bytes of a path that are escaped in a URL.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.');
@@ -47,8 +47,8 @@ pub fn error_page(title: &str, message: &str) -> Result<String, RenderError> {
 /// Returns the URL of the directory at `path` below the served one, with a slash at its end.
 pub fn directory_url(path: &str) -> String {
     match path {
-        "" | "." => FILES.to_owned(),
-        _ => format!("{FILES}{}/", escaped(path)),
+        "" | "." => FILES_URL_PREFIX.to_owned(),
+        _ => format!("{FILES_URL_PREFIX}{}/", escaped(path)),
     }
 }
 

@@ -275,7 +275,7 @@ impl Cell {
 }
 
 impl PropertyVerdict {
-    /// The name of the unknown entry that a cell has if [its baseline fails](Samples::baseline_fails).
+    /// The name of the unknown entry that a cell has if [its baseline fails](Samples::fails_without_faults).
     pub const BASELINE: &str = "baseline";
     /// The name of the entry that says whether the runs had the evidence that a valid run needs.
     pub const EVIDENCE: &str = "evidence";

@@ -230,7 +230,7 @@ impl Samples {
 
     /// Whether so many reads or writes failed without a fault that failures under one cannot be attributed to it.
     /// Aborted transactions, write conflicts and the like do not count.
-    pub fn baseline_fails(&self) -> bool {
+    pub fn fails_without_faults(&self) -> bool {
         self.sum(|it| it.side == Side::NoFault).iter().any(|it| {
             let answered = it.latencies.len() as u64 + it.contended;
             Proportion::new(answered, it.due.round() as u64).fails_as_baseline()

@@ -189,11 +189,11 @@ fn baseline(f: &str, outcome: &str, period: u64) -> Samples {
 
 #[test]
 fn a_baseline_fails_by_errors_and_timeouts_but_not_by_contention_or_chance() {
-    assert!(baseline("write", "fail", 5).baseline_fails());
-    assert!(baseline("dequeue", "info", 2).baseline_fails());
-    assert!(!baseline("dequeue", "fail", 2).baseline_fails());
-    assert!(!baseline("write", "fail", 9).baseline_fails());
-    assert!(!samples().baseline_fails(), "failures under a fault are not the baseline's");
+    assert!(baseline("write", "fail", 5).fails_without_faults());
+    assert!(baseline("dequeue", "info", 2).fails_without_faults());
+    assert!(!baseline("dequeue", "fail", 2).fails_without_faults());
+    assert!(!baseline("write", "fail", 9).fails_without_faults());
+    assert!(!samples().fails_without_faults(), "failures under a fault are not the baseline's");
 }
 
 #[test]

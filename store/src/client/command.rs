@@ -108,7 +108,7 @@ pub enum Command {
     /// `KV.KEYSPACES`.
     KvKeyspaces,
     /// `KV.CHANGE`.
-    KvChange(ChangeOfMembers),
+    KvChange(ClusterChangeCommand),
     /// `INFO`, for one section or all.
     Info {
         /// The section's name, as the client wrote it.
@@ -154,7 +154,7 @@ pub enum Command {
 
 /// A change of the members or keyspaces of a working cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ChangeOfMembers {
+pub enum ClusterChangeCommand {
     /// `LEAVE node`.
     Leave(String),
     /// `REMOVE node [ACCEPT-LOSS]`: takes out a dead member.
@@ -181,7 +181,7 @@ pub enum ChangeOfMembers {
     },
 }
 
-impl ChangeOfMembers {
+impl ClusterChangeCommand {
     /// Follows `ERR ` in the reply to a change that was not decided in time, and may still begin.
     pub const UNDECIDED: &str = "no decision";
 }

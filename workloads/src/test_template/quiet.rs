@@ -93,7 +93,7 @@ impl QuietRequests {
     }
 
     /// Returns the value of `ANTITHESIS_STOP_FAULTS`.
-    pub fn program(&self) -> io::Result<PathBuf> {
+    pub fn create_executable(&self) -> io::Result<PathBuf> {
         Ok(self.directories()?[0].join(PROGRAM))
     }
 

@@ -254,7 +254,7 @@ impl Runner {
             command.env_remove("ANTITHESIS_STOP_FAULTS");
             container.mount_point.join(scratch.file_name().unwrap_or_default())
         } else {
-            command.env("ANTITHESIS_STOP_FAULTS", self.shared.quiet.program()?);
+            command.env("ANTITHESIS_STOP_FAULTS", self.shared.quiet.create_executable()?);
             scratch.to_owned()
         };
         command.env("SCHISM_NODE", self.node.to_string()).env("SCHISM_NODES", &self.nodes);

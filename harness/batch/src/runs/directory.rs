@@ -45,13 +45,13 @@ pub fn lock_results_dir(directory: &Path) -> Result<File> {
     if !has_only_usage_error(directory) {
         BatchRecord::RECORD_AND_REPORT_FILES
             .into_iter()
-            .try_for_each(|name| ensure_unused(directory, name))?;
+            .try_for_each(|name| ensure_no_results_named(directory, name))?;
     }
     Ok(lock)
 }
 
 /// Fails if the results directory already has an entry with this `name`.
-pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
+pub fn ensure_no_results_named(directory: &Path, name: &str) -> Result<()> {
     ensure!(
         !directory.join(name).exists(),
         "{} has a `{name}` already, and results never replace others: \

@@ -22,7 +22,7 @@ use std::{fs, io};
 use anyhow::{Result, ensure};
 use clap::ValueEnum;
 use directory::{attempt_directory, run_directory};
-pub use directory::{ensure_unused, find_record_files, lock_results_dir};
+pub use directory::{ensure_no_results_named, find_record_files, lock_results_dir};
 pub use exploration::{ExplorationShard, MergedExploration};
 pub use invocation::{InvocationEnd, without_results_option};
 use plan::Plan;

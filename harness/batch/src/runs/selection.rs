@@ -44,14 +44,14 @@ impl Shard {
     pub const UNSHARDED: Shard = Shard { number: 1, count: 1 };
 
     /// Whether the run with this `index`, counted from 0, is assigned to this shard.
-    pub fn has_run(self, index: u64) -> bool {
+    pub fn owns_run(self, index: u64) -> bool {
         index % u64::from(self.count) + 1 == u64::from(self.number)
     }
 
     /// Returns how many of the run `numbers` (counted from 1) are in this shard. `Seeds` serves only as a range here.
     pub fn count_runs_in(self, numbers: Seeds) -> u64 {
         let before_first =
-            numbers.iter().take_while(|number| !self.has_run(number.wrapping_sub(1))).count();
+            numbers.iter().take_while(|number| !self.owns_run(number.wrapping_sub(1))).count();
         (numbers.count() - before_first as u64).div_ceil(self.count.into())
     }
 }

@@ -29,7 +29,7 @@ pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide};
 
 /// The accepted false positive rate. It applies separately to the performance metrics and to the violations.
-const ALPHA: f64 = 0.05;
+const SIGNIFICANCE_LEVEL: f64 = 0.05;
 /// An increase in violations that is not significant, but has at most this p-value, makes the result `Unclear`.
 const SUSPICIOUS_P_VALUE: f64 = 0.2;
 
@@ -75,11 +75,11 @@ pub struct Comparison {
     /// The number of runs that were compared on each side.
     pub(crate) runs: [usize; 2],
     /// The reasons why the verdict is unknown, such as different loads or inconclusive runs.
-    pub gaps: Vec<Undecided>,
+    pub unknown_reasons: Vec<Undecided>,
     /// Reasons that would make the verdict unknown, but that the user waived when starting the runs.
     waived: Vec<Waived>,
     /// Whether latencies were left out, because one side sent at a fixed rate (open loop) and the other did not.
-    pub(crate) lacks_latencies: bool,
+    pub(crate) has_incomparable_latencies: bool,
     /// For sweeps (grids of configurations and faults), the number of grid cells that only one side has.
     pub(crate) unmatched_cells: usize,
     /// The properties that were violated on either side.
@@ -109,14 +109,14 @@ impl Comparison {
         let are_paired = retain_paired_runs(&mut before, &mut after);
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
-        let comparison = Comparison::with_gaps(&before, &after, are_paired);
+        let comparison = Comparison::from_sides(&before, &after, are_paired);
         let has_result = !(comparison.metrics.is_empty() && comparison.properties.is_empty());
         ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)
     }
 
     /// Compares two sides at the significance level `alpha`. If `are_paired`, the sides took turns, one run each.
-    fn with_alpha(
+    fn at_significance_level(
         before: &ComparisonSide,
         after: &ComparisonSide,
         are_paired: bool,
@@ -165,7 +165,7 @@ impl Comparison {
         });
         Comparison {
             runs,
-            lacks_latencies,
+            has_incomparable_latencies: lacks_latencies,
             properties: properties.collect(),
             metrics: changes.collect(),
             missing_metrics,

@@ -6,7 +6,8 @@ use checker::{Gap, Reason, Ruling, Undecided, Waiver};
 use itertools::Itertools as _;
 
 use super::{
-    ALPHA, ComparedMetric, Comparison, ComparisonSide, Difference, MetricChange, conditions,
+    ComparedMetric, Comparison, ComparisonSide, Difference, MetricChange, SIGNIFICANCE_LEVEL,
+    conditions,
 };
 
 /// A latency or throughput ratio (after / before) beyond these limits is a gap even if it is not significant.
@@ -26,12 +27,13 @@ impl MetricChange {
 
 impl Comparison {
     /// Compares two sides, and collects the gaps. `are_paired` means that the sides took turns on one machine.
-    pub(super) fn with_gaps(
+    pub(super) fn from_sides(
         before: &ComparisonSide,
         after: &ComparisonSide,
         are_paired: bool,
     ) -> Comparison {
-        let mut comparison = Comparison::with_alpha(before, after, are_paired, ALPHA);
+        let mut comparison =
+            Comparison::at_significance_level(before, after, are_paired, SIGNIFICANCE_LEVEL);
         // The *conditions* of a run are what must be equal for a fair comparison, such as its load and machine.
         let [old, new] = [before, after].map(ComparisonSide::conditions);
         let mut gaps = conditions::gaps(&old, &new, are_paired);
@@ -44,7 +46,8 @@ impl Comparison {
         }));
         // A load generator that sends late inflates latencies. Check that the outcome is the same without that delay.
         let [before, after] = [before, after].map(ComparisonSide::without_generator_delay);
-        let undelayed = Comparison::with_alpha(&before, &after, are_paired, ALPHA);
+        let undelayed =
+            Comparison::at_significance_level(&before, &after, are_paired, SIGNIFICANCE_LEVEL);
         if comparison.is_slower() != undelayed.is_slower() {
             let both = [&comparison, &undelayed].into_iter();
             let worse =
@@ -57,7 +60,7 @@ impl Comparison {
         }
         let has_latency =
             comparison.metrics.iter().any(|metric| metric.metric.statistic.is_latency());
-        if !comparison.lacks_latencies && !has_latency {
+        if !comparison.has_incomparable_latencies && !has_latency {
             gaps.push(Reason::TooFewOperations.because(
                 "no latency was compared, because a median needs 20 operations in each run",
             ));
@@ -67,12 +70,13 @@ impl Comparison {
                 metric.change = Difference::Unclear;
             }
         }
-        Comparison { gaps, waived: conditions::waived(&old, &new), ..comparison }
+        Comparison { unknown_reasons: gaps, waived: conditions::waived(&old, &new), ..comparison }
     }
 
     /// Returns the verdict. A slowdown makes it invalid, unless a gap such as a different machine could be the cause.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
-        let undecided = self.gaps.iter().cloned().chain(self.inconclusive_gaps()).map(Gap::from);
+        let undecided =
+            self.unknown_reasons.iter().cloned().chain(self.inconclusive_gaps()).map(Gap::from);
         let gaps = undecided.chain(self.describe_uncompared().map(Gap::scope)).collect_vec();
         let unwaived_gaps = Ruling::of(/* is_violated */ false, gaps.clone(), waivers).undecided;
         let is_slower = self.is_slower() && !conditions::are_incomparable(&unwaived_gaps);
@@ -112,14 +116,14 @@ impl Comparison {
 
     /// Lists what was not compared. These notes (`Gap::scope`) do not affect the verdict.
     fn describe_uncompared(&self) -> impl Iterator<Item = String> {
-        let has_gap = self.gaps.iter().any(|gap| gap.reason == Reason::TooFewRuns);
+        let has_gap = self.unknown_reasons.iter().any(|gap| gap.reason == Reason::TooFewRuns);
         let cells = self.unmatched_cells; // A cell is one configuration of a sweep.
         let missing = list_metric_names(self.missing_metrics.iter());
         let omissions = [
             (self.lacks_runs() && !has_gap).then(|| "speed, which needs at least three runs on each side".to_owned()),
             (!missing.is_empty()).then(|| format!("figures that some run lacks: {missing}. A p99 needs 1,000 operations in each run")),
             (cells > 0).then(|| format!("cells that only one sweep has: {cells}")),
-            self.lacks_latencies.then(|| "latencies, because only some runs measured them from the scheduled start of operations".to_owned()),
+            self.has_incomparable_latencies.then(|| "latencies, because only some runs measured them from the scheduled start of operations".to_owned()),
         ];
         omissions.into_iter().flatten()
     }

@@ -13,8 +13,8 @@ use results::sweep::{Cell, PropertyVerdict, Sweep};
 
 use super::side::read_versioned;
 use super::{
-    ALPHA, ComparedMetric, ComparedRun, Comparison, ComparisonSide, Difference, PropertyChange,
-    compare_violations, conditions,
+    ComparedMetric, ComparedRun, Comparison, ComparisonSide, Difference, PropertyChange,
+    SIGNIFICANCE_LEVEL, compare_violations, conditions,
 };
 
 pub(super) fn is_sweep(directory: &Path) -> bool {
@@ -40,17 +40,23 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     // `ALPHA` is the accepted false positive rate. Half of it goes to the means, and the cells share the other half.
     let [old_mean, new_mean] = [0, 1].map(|side| geometric_means(&cell_runs, side));
     let are_runs_paired = false; // Runs are paired only if the two sides ran alternately, which sweeps do not.
-    let mut comparison = Comparison::with_alpha(&old_mean, &new_mean, are_runs_paired, ALPHA / 2.0);
+    let mut comparison = Comparison::at_significance_level(
+        &old_mean,
+        &new_mean,
+        are_runs_paired,
+        SIGNIFICANCE_LEVEL / 2.0,
+    );
     comparison.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
-    comparison.gaps = undecided_reasons([&before, &after], &pairs, &cell_runs);
+    comparison.unknown_reasons = undecided_reasons([&before, &after], &pairs, &cell_runs);
     // The user can *waive* a reason for an unknown verdict, which means to accept it. List the waivers of both sides.
     let [old, new] = [0, 1]
         .map(|side| cell_runs.iter().flat_map(|pair| pair[side].conditions()).collect::<Vec<_>>());
     comparison.waived = conditions::waived(&old, &new);
-    let alpha = ALPHA / 2.0 / pairs.len() as f64;
+    let alpha = SIGNIFICANCE_LEVEL / 2.0 / pairs.len() as f64;
     for ((name, cells), [old, new]) in pairs.iter().zip(&cell_runs) {
         comparison.properties.extend(property_changes(name, *cells, roots, alpha));
-        let metrics = Comparison::with_alpha(old, new, are_runs_paired, alpha).metrics.into_iter();
+        let metrics =
+            Comparison::at_significance_level(old, new, are_runs_paired, alpha).metrics.into_iter();
         for mut row in metrics.filter(|metric| metric.change != Difference::None) {
             row.metric.subject = format!("{name}: {}", row.metric.subject); // The subject is what was measured.
             comparison.metrics.push(row);

@@ -44,7 +44,9 @@ fn share(change: Difference, slower: f64) -> f64 {
     let mut random = ChaCha8Rng::seed_from_u64(1);
     let drawn = (0..TRIALS).filter(|_| {
         let [before, after] = turns(&mut random, slower);
-        Comparison::with_alpha(&before, &after, true, super::ALPHA).worst_change() == change
+        Comparison::at_significance_level(&before, &after, true, super::SIGNIFICANCE_LEVEL)
+            .worst_change()
+            == change
     });
     drawn.count() as f64 / TRIALS as f64
 }
@@ -63,7 +65,7 @@ fn a_tenth_slower_is_found_though_the_machine_drifts_as_much() {
 
 #[test]
 fn a_broken_promise_is_worse_only_if_chance_would_hardly_spare_the_other_side() {
-    let change = |broken, runs| compare_violations(broken, runs, ALPHA);
+    let change = |broken, runs| compare_violations(broken, runs, SIGNIFICANCE_LEVEL);
     assert_eq!(change([0, 10], [10, 10]), Difference::Worse);
     assert_eq!(change([10, 0], [10, 10]), Difference::Better);
     assert_eq!(change([0, 1], [1, 1]), Difference::Unclear);
@@ -82,7 +84,13 @@ fn unknown_runs_are_no_evidence_for_a_side() {
         let runs = (0..5)
             .map(|run| ComparedRun { is_unknown: run < unknown, ..ComparedRun::default() })
             .collect();
-        Comparison::with_alpha(&before, &ComparisonSide { runs }, true, super::ALPHA).worst_change()
+        Comparison::at_significance_level(
+            &before,
+            &ComparisonSide { runs },
+            true,
+            super::SIGNIFICANCE_LEVEL,
+        )
+        .worst_change()
     };
     assert_eq!([0, 2, 3].map(change), [Difference::Better, Difference::None, Difference::None]);
 }
@@ -107,7 +115,7 @@ fn rule(
     waived: Option<Reason>,
 ) -> (Verdict, Vec<Reason>) {
     let waivers = Vec::from_iter(waived.map(|it| format!("{it}=a test").parse().unwrap()));
-    let ruling = Comparison::with_gaps(before, after, false).ruling(&waivers);
+    let ruling = Comparison::from_sides(before, after, false).ruling(&waivers);
     (ruling.verdict(), ruling.undecided.iter().map(|it| it.reason).collect())
 }
 

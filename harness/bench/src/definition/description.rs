@@ -6,7 +6,7 @@ use itertools::Itertools as _;
 use plan::fault::FaultSpec;
 use workloads::bench::BenchProtocol;
 
-use super::{Benchmark, Intervals};
+use super::{ArrivalPattern, Benchmark};
 
 impl Benchmark {
     /// The keys that a [description](Benchmark::description) may have.
@@ -22,7 +22,8 @@ impl Benchmark {
             BenchProtocol::Registers(_) => "one integer".to_owned(),
             _ => format!("{} bytes", self.value_bytes),
         };
-        let arrivals = if self.arrivals == Intervals::Poisson { ", Poisson arrivals" } else { "" };
+        let arrivals =
+            if self.arrivals == ArrivalPattern::Poisson { ", Poisson arrivals" } else { "" };
         // This protocol keeps concurrent writes as separate versions. A write first reads which ones it replaces.
         let pre_read = match self.protocol {
             BenchProtocol::Siblings(_) => "; each write first reads its context",

@@ -13,7 +13,9 @@ use serde::Deserialize;
 use serde_yaml::with::singleton_map_recursive;
 use workloads::bench::BenchProtocol;
 
-use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
+use super::{
+    ArrivalPattern, Benchmark, Options, RateEntry, Spike, Threshold, faults, has_siblings,
+};
 
 /// When an ordinary test suite runs as a benchmark, only these keys are used. `--faults` adds `FAULT_KEYS` to them.
 const USED_KEYS: [&str; 9] =
@@ -120,8 +122,8 @@ impl Document {
             value_bytes: options.value_bytes.or(file.value_bytes).unwrap_or_default(),
             connections: options.connections.or(file.connections).unwrap_or(default_connections),
             pipeline: options.pipeline.or(file.pipeline).unwrap_or(1),
-            rates: options.rates.clone().or(file.rates).unwrap_or(vec![Pace::Ramp]),
-            arrivals: options.arrivals.or(file.arrivals).unwrap_or(Intervals::Constant),
+            rates: options.rates.clone().or(file.rates).unwrap_or(vec![RateEntry::Ramp]),
+            arrivals: options.arrivals.or(file.arrivals).unwrap_or(ArrivalPattern::Constant),
             warm_up: options.warm_up.or(file.warm_up).unwrap_or(Duration::from_secs(1)),
             duration: options.duration.or(file.duration).unwrap_or(self.default_duration(spike)),
             timeout: options.timeout.or(file.timeout).unwrap_or(Duration::from_secs(2)),
@@ -182,12 +184,12 @@ impl Document {
         benchmark: &Benchmark,
         options: &Options,
     ) -> impl Iterator<Item = &'static str> + use<> {
-        let is_closed_loop = benchmark.rates.iter().all(|it| *it == Pace::ClosedLoop);
+        let is_closed_loop = benchmark.rates.iter().all(|it| *it == RateEntry::ClosedLoop);
         let settings = [
             (options.is_external, "cluster (except for the kind of server)"),
             (self.cluster.scale.is_some(), "cluster.scale"),
             (self.phases.is_some() && self.faults.is_empty(), "phases"),
-            (is_closed_loop && benchmark.arrivals == Intervals::Poisson, "arrivals"),
+            (is_closed_loop && benchmark.arrivals == ArrivalPattern::Poisson, "arrivals"),
         ];
         settings.into_iter().filter_map(|(is_unused, name)| is_unused.then_some(name))
     }

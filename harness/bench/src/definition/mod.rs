@@ -35,9 +35,9 @@ use workloads::Protocol;
 use workloads::bench::{BenchProtocol, KeyDistribution, Kind, Mix, ValueBytes};
 
 use self::document::Document;
-pub(crate) use self::options::Intervals;
+pub(crate) use self::options::ArrivalPattern;
 pub use self::options::Options;
-pub use self::pace::{Pace, Ramp};
+pub use self::pace::{Ramp, RateEntry};
 pub(crate) use self::spike::Spike;
 pub use self::thresholds::Threshold;
 pub(crate) use self::thresholds::split_period;
@@ -65,8 +65,8 @@ pub struct Benchmark {
     pub(crate) connections: u32,
     pub(crate) pipeline: u32,
     /// The pace of each step, in order: a fixed rate, as fast as replies arrive, or a search for the highest rate.
-    pub rates: Vec<Pace>,
-    pub(crate) arrivals: Intervals, // Whether requests are sent at even or at random intervals.
+    pub rates: Vec<RateEntry>,
+    pub(crate) arrivals: ArrivalPattern, // Whether requests are sent at even or at random intervals.
     pub(crate) warm_up: Duration,
     pub(crate) duration: Duration,
     pub(crate) timeout: Duration,
@@ -128,7 +128,7 @@ impl Benchmark {
     }
 
     /// Returns why the verdict will be unknown, if the slowest step has too few operations to measure `percentiles`.
-    pub fn sample_shortfall(
+    pub fn too_few_samples_gap(
         &self,
         percentiles: impl Iterator<Item = Percentile>,
     ) -> Option<Undecided> {
@@ -172,12 +172,12 @@ impl Benchmark {
             {
                 reject("thresholds", "periods and `recovery` need faults or a spike")
             }
-            (&[Pace::Rate(rate)], Some(spike))
+            (&[RateEntry::Rate(rate)], Some(spike))
                 if let Some(why) = spike.validation_error(rate, self.duration) =>
             {
                 reject("spike", &why)
             }
-            ([Pace::Rate(_)], _) => Ok(()),
+            ([RateEntry::Rate(_)], _) => Ok(()),
             _ if self.has_faults_or_spike() => {
                 reject("rates", "faults and a spike need exactly one rate, such as 1000")
             }

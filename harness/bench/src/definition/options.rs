@@ -13,7 +13,7 @@ use serde::{Deserialize, Deserializer};
 use workloads::bench::{KeyDistribution, Mix, ValueBytes};
 
 use super::replication::Replication;
-use super::{Pace, Spike, Threshold};
+use super::{RateEntry, Spike, Threshold};
 
 /// The settings that the user gave.
 #[derive(Clone, Debug, Default, Args, Deserialize)]
@@ -32,7 +32,7 @@ pub struct Options {
     /// Steps, separated by commas: operations per second, `closed-loop` (as fast as replies come),
     /// or `ramp` (rising until the server saturates or a threshold is missed) [default: ramp]
     #[arg(long, alias = "rate", value_delimiter = ',')]
-    pub(super) rates: Option<Vec<Pace>>,
+    pub(super) rates: Option<Vec<RateEntry>>,
     /// Limits that decide the exit code, such as p99=20ms,errors=0.1%,throughput=5000; with faults or a
     /// spike also during.p99=1s,after.errors=0,recovery=5s [default without faults and a spike: errors=1%]
     #[arg(long, alias = "threshold", value_delimiter = ',')]
@@ -75,7 +75,7 @@ pub struct Options {
     pub(super) pipeline: Option<u32>,
     /// Intervals between operations at a given rate [default: constant]
     #[arg(long, value_enum)]
-    pub(super) arrivals: Option<Intervals>,
+    pub(super) arrivals: Option<ArrivalPattern>,
     /// Time at the beginning of each step that is not measured [default: 1s]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     #[serde(with = "maybe_duration")]
@@ -97,7 +97,7 @@ pub struct Options {
 /// How operations are spaced in an open loop, which sends at a given rate without waiting for replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Intervals {
+pub(crate) enum ArrivalPattern {
     Constant,
     Poisson,
 }

@@ -16,7 +16,7 @@ const PRECISION_DIVISOR: u32 = 8;
 
 /// An entry of a benchmark's list `rates`, which says how fast to send requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pace {
+pub enum RateEntry {
     /// One step at this many operations per second.
     Rate(u32),
     /// One step in which each reply is followed by the next request.
@@ -76,21 +76,21 @@ impl Ramp {
     }
 }
 
-impl Pace {
+impl RateEntry {
     /// Returns the operations per second, or `None` for a closed loop or a ramp.
     pub fn rate(self) -> Option<u32> {
-        if let Pace::Rate(rate) = self { Some(rate) } else { None }
+        if let RateEntry::Rate(rate) = self { Some(rate) } else { None }
     }
 }
 
-impl FromStr for Pace {
+impl FromStr for RateEntry {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<Pace, String> {
+    fn from_str(text: &str) -> Result<RateEntry, String> {
         match (text.trim(), text.trim().parse()) {
-            ("closed-loop", _) => Ok(Pace::ClosedLoop),
-            ("ramp", _) => Ok(Pace::Ramp),
-            (_, Ok(rate @ 1..=RATE_MAX)) => Ok(Pace::Rate(rate)),
+            ("closed-loop", _) => Ok(RateEntry::ClosedLoop),
+            ("ramp", _) => Ok(RateEntry::Ramp),
+            (_, Ok(rate @ 1..=RATE_MAX)) => Ok(RateEntry::Rate(rate)),
             _ => Err(format!(
                 "a rate is 1 to {RATE_MAX} operations per second, `closed-loop` or `ramp`"
             )),
@@ -98,9 +98,9 @@ impl FromStr for Pace {
     }
 }
 
-impl<'de> Deserialize<'de> for Pace {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Pace, D::Error> {
-        deserialize_from_str::<_, Pace, _>(deserializer)
+impl<'de> Deserialize<'de> for RateEntry {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<RateEntry, D::Error> {
+        deserialize_from_str::<_, RateEntry, _>(deserializer)
     }
 }
 

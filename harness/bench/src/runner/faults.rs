@@ -129,7 +129,7 @@ impl FaultRun<'_> {
         conductor.stop(metric_scrapers).await?;
         let history = read_history(&directory.history())?;
         checks.extend(problems(plan, &history));
-        checks.gaps.extend(Scope::gaps_in(&history).into_iter().map(Gap::scope)); // What was not checked.
+        checks.gaps.extend(Scope::not_checked_in(&history).into_iter().map(Gap::scope)); // What was not checked.
         Ok(checks)
     }
 }

@@ -44,7 +44,7 @@ use self::loading::Loading;
 pub use self::servers::Servers;
 use self::stalls::StallProbes;
 use self::step::Measurement;
-use crate::definition::{Benchmark, Pace, Ramp};
+use crate::definition::{Benchmark, Ramp, RateEntry};
 
 /// How long a server may take to accept a connection before the measurement.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -157,9 +157,9 @@ impl BenchSession {
         let (mut steps, mut generator_limit) = (Vec::new(), None);
         for pace in &self.benchmark.rates {
             steps.push(match pace {
-                Pace::Rate(rate) => self.run_step(&mut state, Some(*rate)).await?,
-                Pace::ClosedLoop => self.run_step(&mut state, None).await?,
-                Pace::Ramp => {
+                RateEntry::Rate(rate) => self.run_step(&mut state, Some(*rate)).await?,
+                RateEntry::ClosedLoop => self.run_step(&mut state, None).await?,
+                RateEntry::Ramp => {
                     let (highest, next_higher) = self.run_ramp(&mut state).await?;
                     let next_higher = next_higher.filter(|it| self.is_limited_by_generator(it));
                     generator_limit = next_higher.and_then(|it| it.asked_per_second);

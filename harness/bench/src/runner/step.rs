@@ -29,7 +29,7 @@ use super::faults::FaultEvent;
 use super::periods::PeriodTracker;
 use super::queue_growth::QueueGrowth;
 use super::stalls::{Lane, Stalls};
-use crate::definition::{Benchmark, Intervals};
+use crate::definition::{ArrivalPattern, Benchmark};
 
 /// The most intervals that the measured time is split into. Each lasts a second or more, and has its own histograms.
 const INTERVALS_MAX: u64 = 60;
@@ -81,7 +81,8 @@ impl<'s> Measurement<'s> {
         });
         let (kinds, intervals) = (Kind::names(), intervals.collect());
         // `arrivals` says whether the times between operations are constant or random (Poisson).
-        let rng = (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
+        let rng =
+            (arrivals == ArrivalPattern::Poisson).then(|| session.seed.stream("bench/arrivals"));
         let rate_schedule_of = |rate: u32| {
             spike.map_or(Rate::Constant(rate.into()), |spike| spike.rate_schedule(rate, warm_up))
         };

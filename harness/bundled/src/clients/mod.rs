@@ -46,7 +46,9 @@ impl Driver for StoreDriver {
             _ if operations.functions.iter().any(is_pipeline_function) => {
                 Arc::new(RespConnector(pipeline::PipelineMapping { expiry: options.expiry }))
             }
-            Datatype::Counter | Datatype::Lock => Arc::new(RespConnector(objects::ObjectMapping)),
+            Datatype::Counter | Datatype::Lock => {
+                Arc::new(RespConnector(objects::CounterAndLockMapping))
+            }
             _ => Arc::new(RespConnector(register::RegisterMapping { options, deletes: 0 })),
         }
     }

@@ -21,9 +21,9 @@ use super::mapping::{FailedStep, RespMapping, unsupported};
 use super::register::{read, set_if};
 
 #[derive(Clone)]
-pub(super) struct ObjectMapping;
+pub(super) struct CounterAndLockMapping;
 
-impl RespMapping for ObjectMapping {
+impl RespMapping for CounterAndLockMapping {
     async fn execute(
         &mut self,
         connection: &mut Connection,

@@ -97,7 +97,7 @@ fn add_unsynced_power_loss(suite: &mut Suite, quorums: Quorums, choices: &mut Ch
     let workload = json!({ "set": { "checkers": [LostWrites, Convergence] } });
     suite.workloads.push(parse_entry(json!({ "workload": workload, "clients": 1 })));
     let mut candidates =
-        scenarios::applicable(suite, &[choices.one_of("victim", suite.node_names())]);
+        scenarios::applicable_scenarios(suite, &[choices.one_of("victim", suite.node_names())]);
     candidates.retain(|scenario| scenario.spec.has_tag(FaultTag::InterceptsDisk));
     scenarios::add(suite, &candidates, choices);
 }
@@ -121,7 +121,7 @@ fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices:
     let without_faults = suite.clone();
     let is_allowed =
         |fault: &FaultSpec| space.allows(fault) && store_tolerates(&without_faults, quorums, fault);
-    let catalogue = faults::catalogue().into_iter().chain(replication_change(suite, quorums));
+    let catalogue = faults::all_presets().into_iter().chain(replication_change(suite, quorums));
     let mut candidates = catalogue.collect_vec();
     candidates.retain(|fault| is_allowed(&fault.spec) && faults::can_add(suite, &fault.spec));
     for fault in candidates.iter_mut().filter(|fault| fault.spec.has_tag(FaultTag::CausesTimeouts))
@@ -152,7 +152,7 @@ fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<FaultCandidate> 
     if cluster.spares > 0 || quorums.is_sloppy || quorums.w == Level::from(1) {
         return Vec::new();
     }
-    let mut candidates = scenarios::applicable(suite, &[]);
+    let mut candidates = scenarios::applicable_scenarios(suite, &[]);
     candidates.retain(|scenario| {
         !scenario.spec.has_tag(FaultTag::InterceptsDisk)
             && store_tolerates(suite, quorums, &scenario.spec)

@@ -58,7 +58,7 @@ fn no_fault_is_drawn_that_must_lose_data() {
 #[test]
 #[ignore = "slow tier"]
 fn every_fault_of_the_catalogue_is_drawn() {
-    let candidates = faults::catalogue().into_iter().filter(|it| it.spec.kind() != "crash-point");
+    let candidates = faults::all_presets().into_iter().filter(|it| it.spec.kind() != "crash-point");
     let mut missing: BTreeSet<_> = candidates.map(|it| it.label).collect();
     let is_complete = (0..2000).any(|seed| {
         missing = &missing - &draw_survivable_runs(seed..seed + 1);

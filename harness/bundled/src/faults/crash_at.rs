@@ -159,7 +159,7 @@ impl Nemesis for CrashAt {
         let Some(exit) = exit else {
             let is_running = cx.cluster.is_running(node);
             cx.evidence.note("exit", if is_running { "it ran on" } else { NOT_RUNNING });
-            return Ok(Healed::Over);
+            return Ok(Healed::Done);
         };
         cx.evidence.note("exit", exit.to_string());
         if *power_loss {

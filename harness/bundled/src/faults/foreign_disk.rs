@@ -11,7 +11,7 @@ use faults::prelude::*;
 
 use super::foreign_cluster;
 use crate::keyspaces::read_config;
-use crate::target::DISK_IDENTITY;
+use crate::target::REJECTS_FOREIGN_DISK;
 
 /// The `foreign-disk` fault, and the state of one injection. Its `Act`, the injection as planned, is the node's name.
 pub struct ForeignDisk {
@@ -32,7 +32,7 @@ impl Fault for ForeignDisk {
         evidence: "wait status, keys deleted in the other cluster, whether the node started or the \
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
-        requires: &[DISK_IDENTITY, Capability::Placement], // Disks name their node; we know where keys are stored.
+        requires: &[REJECTS_FOREIGN_DISK, Capability::Placement], // Disks name their node; we know where keys are stored.
         node_selection: NodeSelection::ONE_DISK, // One node at a time, so that other copies of the data survive.
         tags: &[
             FaultTag::ReservesNodes,
@@ -80,7 +80,7 @@ impl Nemesis for ForeignDisk {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.is_injected {
-            return Ok(Healed::Over); // There is nothing to undo or to wait for.
+            return Ok(Healed::Done); // There is nothing to undo or to wait for.
         }
         let node = from_ref(&self.node);
         cx.cluster.kill(node).await?;

@@ -9,7 +9,7 @@ use faults::prelude::*;
 
 use super::foreign_cluster::{self, StopLeftover};
 use crate::keyspaces::read_config;
-use crate::target::DISK_IDENTITY;
+use crate::target::REJECTS_FOREIGN_DISK;
 
 /// Carries out the fault: wipes and isolates `node`, and runs a *leftover* node, a member of the earlier cluster.
 pub struct LeftoverNode {
@@ -30,7 +30,7 @@ impl Fault for LeftoverNode {
             an empty directory again, and the partition ends.",
         evidence: "wait status, whether its log names a leftover node, time to catch up",
         example: "leftover-node: { every: 4s, lasting: 3s }",
-        requires: &[DISK_IDENTITY, Capability::Placement],
+        requires: &[REJECTS_FOREIGN_DISK, Capability::Placement],
         node_selection: NodeSelection::ONE_DISK, // One node at a time: two disks may hold all copies of a write.
         tags: &[
             FaultTag::ReservesNodes, // No other fault may control the node's process meanwhile.
@@ -75,7 +75,7 @@ impl Nemesis for LeftoverNode {
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let Some(stop_leftover) = self.stop_leftover.take() else { return Ok(Healed::Over) };
+        let Some(stop_leftover) = self.stop_leftover.take() else { return Ok(Healed::Done) };
         let nodes = from_ref(&self.node);
         cx.cluster.kill(nodes).await?;
         let has_connected = stop_leftover.await?;

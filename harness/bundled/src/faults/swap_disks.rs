@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use cluster::StartOutcome;
 use faults::prelude::*;
 
-use crate::target::DISK_IDENTITY;
+use crate::target::REJECTS_FOREIGN_DISK;
 
 fault_options! {
     /// Parameters of swapped disks.
@@ -39,7 +39,7 @@ impl Fault for SwapDisks {
         evidence: "whether each node started on the other's data, or the error with which it \
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
-        requires: &[DISK_IDENTITY], // The target's data directories must name the node that owns them.
+        requires: &[REJECTS_FOREIGN_DISK], // The target's data directories must name the node that owns them.
         node_selection: NodeSelection::FaultDecides(
             "has no effect, because exactly two nodes swap their disks",
         ),
@@ -109,7 +109,7 @@ impl Nemesis for SwapDisks {
     /// Swaps the disks back only if a node refused to start. If both nodes run, an operator would not notice.
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_refused {
-            return Ok(Healed::Over); // The fault has ended, and there is no restart to wait for.
+            return Ok(Healed::Done); // The fault has ended, and there is no restart to wait for.
         }
         cx.cluster.stop_gracefully(&self.nodes).await?;
         self.swap(&mut cx)?;

@@ -67,7 +67,7 @@ impl PolicyFile {
     /// Returns the templates for a new node's command line and files: the key `target`, merged over the defaults.
     pub(super) fn launch_template(&self) -> Result<YamlTarget, ValidationError> {
         let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
-        YamlTarget::joining(&self.target, &program.display().to_string())
+        YamlTarget::for_joining_nodes(&self.target, &program.display().to_string())
     }
 }
 

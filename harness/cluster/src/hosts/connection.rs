@@ -25,7 +25,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::protocol::{AgentCall, FromAgent, NodeCall, ProcessStatus, ToAgent, to_json_line};
 use super::transport::{OwnBinary, Transport};
-use crate::instance::LOG as NODE_LOG;
+use crate::instance::LOG_FILE as NODE_LOG;
 use crate::tasks::{JoinSet, spawn_blocking};
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);

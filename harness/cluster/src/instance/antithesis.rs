@@ -17,7 +17,7 @@ impl Instance {
         if self.assertions.is_none() && self.has_image() {
             let shared_dir = shared_directory(&self.directory);
             // Create the executable that a test command calls to request a *quiet* period, which has no faults.
-            QuietRequests::below(&shared_dir).program()?;
+            QuietRequests::below(&shared_dir).create_executable()?;
             self.assertions = Some(AssertionLog::watch_container(&shared_dir, &self.directory)?);
         } else if self.assertions.is_none() && self.start_options.container.is_some() {
             self.assertions = Some(AssertionLog::watch(&self.directory)?);
@@ -52,8 +52,10 @@ impl Instance {
     pub fn find_assertion_loss(&self) -> Option<String> {
         self.assertions.as_ref()?;
         match &self.rootfs {
-            Some(rootfs) => library::find_loss(&self.directory, &rootfs.overlay().root),
-            None => library::find_loss_on_machine(),
+            Some(rootfs) => {
+                library::find_assertion_loss_in_image(&self.directory, &rootfs.overlay().root)
+            }
+            None => library::find_assertion_loss_on_machine(),
         }
     }
 

@@ -23,10 +23,10 @@ use sandbox::clock::{ClockController, VdsoClock};
 use sandbox::disk::DataDirectory;
 pub use sandbox::footprint::DataLocation;
 use sandbox::footprint::Footprint;
-pub(super) use sandbox::home::{LOG, disk_of, write_file};
+pub(super) use sandbox::home::{LOG_FILE, data_directory_of, write_file};
 use sandbox::image::Rootfs;
 use sandbox::isolation::private_tmp;
-use sandbox::network::silence::Silence;
+use sandbox::network::silence::PacketBlocker;
 use sandbox::process::{Connections, ExitEvidence, NodeProcess, StartOptions, WrappedShutdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -45,7 +45,7 @@ pub struct Instance {
     /// The node's network namespace, or `None` if the node shares the harness's.
     network: Option<OwnedFd>,
     /// Drops the node's packets in a simulated power loss. If it is `None`, peers see the connections close.
-    packet_blocker: Option<Arc<Silence>>,
+    packet_blocker: Option<Arc<PacketBlocker>>,
     /// The root file system, if the node runs in a container image.
     rootfs: Option<Rootfs>,
     clock: Option<ClockController>,
@@ -106,8 +106,10 @@ impl Instance {
             self.populate_new_disk()?;
             self.power_on()?; // Lets packets through again after a power loss.
             self.footprint.watch_start(); // Watches whether this start reads back the files written earlier.
-            let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.directory.join(LOG));
-            let container_start = self.rootfs.as_ref().map(|it| it.contain(&self.start_options));
+            let (network, log) =
+                (self.network.as_ref().map(AsFd::as_fd), self.directory.join(LOG_FILE));
+            let container_start =
+                self.rootfs.as_ref().map(|it| it.container_start_options(&self.start_options));
             let container_start = container_start.transpose()?;
             let start = container_start.as_ref().unwrap_or(&self.start_options);
             // A *spawner* is a thread from which processes are started. The simulated disk intercepts sync(2) and

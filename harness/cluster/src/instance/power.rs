@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use sandbox::disk::DiskFaultSettings;
-use sandbox::network::silence::Silence;
+use sandbox::network::silence::PacketBlocker;
 use sandbox::process::ExitEvidence;
 
 use super::Instance;
@@ -51,12 +51,12 @@ impl Instance {
     }
 
     pub(super) fn power_on(&self) -> Result<()> {
-        let result = self.packet_blocker.as_deref().map_or(Ok(()), Silence::end);
+        let result = self.packet_blocker.as_deref().map_or(Ok(()), PacketBlocker::end);
         result.with_context(|| format!("failed to reconnect {} after a power loss", self.name))
     }
 }
 
-fn begin_silence(blocker: Option<&Silence>, node: &str) -> Result<()> {
-    let result = blocker.map_or(Ok(()), Silence::begin);
+fn begin_silence(blocker: Option<&PacketBlocker>, node: &str) -> Result<()> {
+    let result = blocker.map_or(Ok(()), PacketBlocker::begin);
     result.with_context(|| format!("failed to silence {node} for a power loss"))
 }

@@ -107,7 +107,7 @@ impl Instance {
         Ok(match request {
             MachineRequest::Write { file, text } => {
                 self.footprint.ignore(&file);
-                json!(self.data.write_beside(&file, &text)?)
+                json!(self.data.write_in_node_directory(&file, &text)?)
             }
             MachineRequest::Read { file } => {
                 json!(std::fs::read_to_string(self.directory.join(file)).ok())

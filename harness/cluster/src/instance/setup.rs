@@ -14,11 +14,11 @@ use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloade
 use sandbox::disk::DataDirectory;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::image::Rootfs;
-use sandbox::network::silence::Silence;
+use sandbox::network::silence::PacketBlocker;
 use sandbox::process::StartOptions;
 use serde::{Deserialize, Serialize};
 
-use super::{Footprint, Instance, disk_of, write_file};
+use super::{Footprint, Instance, data_directory_of, write_file};
 
 /// What a machine must know to run a node. All paths are those of that machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -68,7 +68,7 @@ impl Instance {
             ensure_installed(program, rootfs.as_ref(), remedy)?;
         }
         let data = DataDirectory::create(&home)
-            .with_context(|| format!("failed to create {}", disk_of(&home).display()))?;
+            .with_context(|| format!("failed to create {}", data_directory_of(&home).display()))?;
         // A `Footprint` records which files the server writes, so it must ignore those that the harness writes.
         let mut footprint =
             Footprint::new(home.canonicalize()?, rootfs.as_ref().map(Rootfs::overlay));
@@ -80,8 +80,9 @@ impl Instance {
         let fault_dir = has_disk_faults.then(|| home.join("disk-faults"));
         // A power loss is a disk fault. The node's packets are dropped during one, so that peers see no FIN or RST.
         let namespace = network.as_ref().filter(|_| has_disk_faults);
-        let packet_blocker =
-            namespace.map(|netns| Silence::prepare(netns.as_fd()).map(Arc::new)).transpose()?;
+        let packet_blocker = namespace
+            .map(|netns| PacketBlocker::prepare(netns.as_fd()).map(Arc::new))
+            .transpose()?;
         let mut instance = Instance {
             name,
             directory: home,

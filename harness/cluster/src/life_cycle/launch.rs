@@ -14,7 +14,7 @@ use plan::targets::{
 use sandbox::isolation::exec::{is_reachable, process_directory};
 use tokio::time::{Instant, sleep};
 
-use crate::instance::LOG;
+use crate::instance::LOG_FILE;
 use crate::node::Node;
 use crate::{Cluster, READY_CHECK_TIMEOUT};
 
@@ -327,7 +327,7 @@ impl Node {
     }
 
     fn start_error(&self, why: &str) -> anyhow::Error {
-        let log = self.directory.join(LOG);
+        let log = self.directory.join(LOG_FILE);
         anyhow!("node {} did not start: {why} (see {})", self.probe.node.name, log.display())
     }
 

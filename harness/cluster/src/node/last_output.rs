@@ -5,7 +5,7 @@ use std::fs::File;
 use logs::ExitSummary;
 
 use super::Node;
-use crate::instance::LOG;
+use crate::instance::LOG_FILE;
 
 /// How much of the log's end is searched. It is large because a dump of all threads can follow a panic message.
 const SEARCHED_BYTES: u64 = 1 << 20;
@@ -13,7 +13,7 @@ const SEARCHED_BYTES: u64 = 1 << 20;
 impl Node {
     /// Summarizes the output of the latest process, which begins at the byte `log_start`: restarts share one log.
     pub(crate) fn summarize_log(&self) -> ExitSummary {
-        let log = self.directory.join(LOG);
+        let log = self.directory.join(LOG_FILE);
         self.summarize_log_since(self.log_start).unwrap_or_else(|| ExitSummary {
             cause: None,
             excerpt: match self.log_start {
@@ -30,12 +30,12 @@ impl Node {
 
     /// Returns the log after the byte `offset`, but at most its last `SEARCHED_BYTES`.
     pub(crate) fn log_since(&self, offset: u64) -> String {
-        let log = File::open(self.directory.join(LOG));
+        let log = File::open(self.directory.join(LOG_FILE));
         log.and_then(|file| logs::tail_of(file, offset, SEARCHED_BYTES)).unwrap_or_default()
     }
 
     pub(crate) fn log_length(&self) -> u64 {
-        self.directory.join(LOG).metadata().map_or(0, |file| file.len())
+        self.directory.join(LOG_FILE).metadata().map_or(0, |file| file.len())
     }
 
     /// Returns a one-line excerpt of the last process's output: any panic or failed assertion, and the last lines.

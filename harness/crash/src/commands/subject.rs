@@ -18,7 +18,8 @@ use super::process::{Prints, Shell};
 use super::terminal::Terminal;
 use super::{CommandLine, Commands};
 use crate::{
-    ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Steps, Subject, Symptom, SymptomKind, UsageError,
+    ACKNOWLEDGED_FILE, Check, Outcome, Recorded, STATE_DIR, Steps, Subject, Symptom, SymptomKind,
+    UsageError,
 };
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
@@ -43,7 +44,12 @@ impl Commands {
             seed,
             timeout: self.timeout.unwrap_or(DEFAULT_TIMEOUT),
         };
-        Ok(Box::new(CommandSubject { commands: self, shell, state: home.join(STATE), position: 0 }))
+        Ok(Box::new(CommandSubject {
+            commands: self,
+            shell,
+            state: home.join(STATE_DIR),
+            position: 0,
+        }))
     }
 }
 
@@ -201,7 +207,7 @@ impl Subject for CommandSubject {
             require_success(self.run("the setup", setup, Prints::Messages, None)?)?;
         }
         let (has_fault, acknowledged) =
-            (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
+            (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED_FILE));
         self.mount(RecorderOptions { watches_outside: !has_fault, ..options })?;
         // The times of files lag behind the system's clock.
         let (first, start) = (
@@ -249,12 +255,15 @@ impl Subject for CommandSubject {
         let outcome = self.run_steps(check.steps)?;
         self.disk().current_crash_point()?;
         self.shell.data.unmount()?;
-        fs::write(options.directory.join(ACKNOWLEDGED), &*self.shell.terminal.output())?;
+        fs::write(options.directory.join(ACKNOWLEDGED_FILE), &*self.shell.terminal.output())?;
         Ok(outcome)
     }
 
     fn save_evidence(&mut self, directory: &Path, _: &str) -> Result<()> {
         fs::copy(&self.shell.log, directory.join("check.log"))?;
-        Ok(fs::write(directory.join(ACKNOWLEDGED), &self.shell.terminal.output()[..self.position])?)
+        Ok(fs::write(
+            directory.join(ACKNOWLEDGED_FILE),
+            &self.shell.terminal.output()[..self.position],
+        )?)
     }
 }

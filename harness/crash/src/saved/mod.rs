@@ -21,7 +21,7 @@ pub(crate) use self::cause::CauseFields;
 pub use self::cause::SavedCause;
 use crate::scratch::{Scratch, Storage, WORK};
 use crate::worker::Worker;
-use crate::{ACKNOWLEDGED, Check, Monitor, Outcome, Steps, SubjectSpec, UsageError};
+use crate::{ACKNOWLEDGED_FILE, Check, Monitor, Outcome, Steps, SubjectSpec, UsageError};
 
 const FILE: &str = "crash-state.json";
 const FILE_BYTES_MAX: u64 = 64 << 20;
@@ -108,7 +108,7 @@ impl SavedState {
         bundle.add_report(cause::FILE);
         bundle.add_report(cause::FIELDS_FILE);
         bundle.add_report("check.log");
-        bundle.add_data(ACKNOWLEDGED);
+        bundle.add_data(ACKNOWLEDGED_FILE);
         bundle.add_data(DATA);
         Ok(bundle.finish(suite, &SavedCause::read(path).text)?)
     }
@@ -132,7 +132,7 @@ impl SavedState {
             .with_context(|| format!("failed to copy {}", data.display()))?;
         let steps = if self.is_corrupted { Steps::ReadCorrupted } else { Steps::All };
         worker.check(Check {
-            acknowledged: directory.join(ACKNOWLEDGED),
+            acknowledged: directory.join(ACKNOWLEDGED_FILE),
             position: u64::MAX,
             steps,
             timeout: None,
@@ -159,7 +159,7 @@ impl SavedState {
 }
 
 fn require_files(directory: &Path) -> Result<()> {
-    for path in [DATA, ACKNOWLEDGED].map(|name| directory.join(name)) {
+    for path in [DATA, ACKNOWLEDGED_FILE].map(|name| directory.join(name)) {
         ensure!(path.exists(), UsageError(format!("the crash state lacks {}", path.display())));
     }
     Ok(())

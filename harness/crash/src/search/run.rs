@@ -9,7 +9,7 @@ use anyhow::Result;
 use itertools::Itertools as _;
 use sandbox::disk::recording::{CrashPoint, Model, Recording, Snapshot};
 
-use crate::{ACKNOWLEDGED, Check, Recorded, Steps, SubjectSpec};
+use crate::{ACKNOWLEDGED_FILE, Check, Recorded, Steps, SubjectSpec};
 
 /// A run of the workload, which may continue with a recovery. Dropping it removes its files.
 pub(super) struct Run {
@@ -32,7 +32,7 @@ impl Run {
         directory: PathBuf,
         subject: &SubjectSpec,
     ) -> Result<Run> {
-        let output = std::fs::read(directory.join(ACKNOWLEDGED))?;
+        let output = std::fs::read(directory.join(ACKNOWLEDGED_FILE))?;
         let ends = output.iter().positions(|it| *it == b'\n').map(|it| it + 1);
         let line_starts =
             subject.commands().is_none().then(|| [0].into_iter().chain(ends).collect());
@@ -91,7 +91,7 @@ impl Run {
     /// Returns the request to check a state against what was acknowledged before `point`.
     pub(super) fn check_at(&self, point: usize, steps: Steps, timeout: Option<Duration>) -> Check {
         Check {
-            acknowledged: self.directory.join(ACKNOWLEDGED),
+            acknowledged: self.directory.join(ACKNOWLEDGED_FILE),
             position: self.position(point),
             steps,
             recorder: None,

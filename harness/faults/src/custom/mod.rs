@@ -224,7 +224,7 @@ impl<T: CustomFault> Nemesis for CustomNemesis<T> {
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let Some(mut fault) = self.fault.take() else { return Ok(Healed::Over) };
+        let Some(mut fault) = self.fault.take() else { return Ok(Healed::Done) };
         let mut nodes = self.act.nodes.clone();
         let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes: &nodes, cluster: cx.cluster };
@@ -232,6 +232,6 @@ impl<T: CustomFault> Nemesis for CustomNemesis<T> {
         cx.cluster.links().heal(cx.fault)?;
         cx.evidence.merge(result?);
         nodes.retain(|node| cx.cluster.is_running(node));
-        Ok(if nodes.is_empty() { Healed::Over } else { Healed::Started(nodes) })
+        Ok(if nodes.is_empty() { Healed::Done } else { Healed::Started(nodes) })
     }
 }

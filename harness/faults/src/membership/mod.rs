@@ -302,7 +302,7 @@ impl Nemesis for MembershipChange {
             let why = self.wait_reason.borrow().clone();
             self.cancel(&mut cx, &why)?;
         }
-        Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
+        Ok(if self.is_over() { Healed::Done } else { Healed::StillRunning })
     }
 
     fn progress(&self) -> FaultProgress {

@@ -3,7 +3,7 @@
 
 use sandbox::network::fabric::CLIENTS;
 
-use super::selector::select_fixed_nodes;
+use super::selector::are_fixed_selectors;
 use super::{Affected, CommonOptions};
 use crate::configuration::Reconfiguration;
 use crate::grudge::Grudge;
@@ -163,7 +163,7 @@ impl NodeSelection {
                 ("at-once", why)
             }
             NodeSelection::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE_MESSAGE),
-            NodeSelection::Spare if !select_fixed_nodes(&spec.nodes) => {
+            NodeSelection::Spare if !are_fixed_selectors(&spec.nodes) => {
                 ("nodes", "selects a member, but only a spare node can join")
             }
             _ => return Ok(()),

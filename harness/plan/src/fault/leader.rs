@@ -8,7 +8,7 @@ use rand::seq::SliceRandom;
 
 use super::links::most_affected_node;
 use super::selector::{
-    NodeBindings, NodeState, Selector, leader_role, require_leader, select_fixed_nodes,
+    NodeBindings, NodeState, Selector, are_fixed_selectors, require_leader, state_selector_role,
 };
 use super::{Act, CommonOptions, FaultSpec};
 use crate::schedule::PlannedFault;
@@ -38,12 +38,12 @@ impl ResolvedSpec {
         // `bindings.bind` replaces selectors with node names. `bindings.ranked_nodes` lists the nodes that could lead,
         // and `bind` treats the first of them as the leader.
         let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
-        if select_fixed_nodes(&selectors) {
+        if are_fixed_selectors(&selectors) {
             let spec = bindings.bind(entry, suite, path)?;
             let (leader_placeholder, role) = (None, None);
             return Ok(ResolvedSpec { spec, follows_leader: false, leader_placeholder, role });
         }
-        let (mut spec, role) = (entry.clone(), leader_role(&selectors).map(str::to_owned));
+        let (mut spec, role) = (entry.clone(), state_selector_role(&selectors).map(str::to_owned));
         for (key, list) in spec.selectors_mut() {
             let path = &[path, &[key.into()]].concat();
             role.iter().try_for_each(|role| suite.nodes_of_role(role, path).map(drop))?;

@@ -20,7 +20,7 @@ pub struct MembershipSnapshot {
     /// Members that are down, or that another fault has *reserved*, which means that it will kill or pause them.
     pub busy: BTreeSet<String>,
     /// The highest replication factor of any keyspace. Each data centre needs this many members that hold keys.
-    pub replicas: usize,
+    pub replication_factor: usize,
     /// The data centre of each node.
     pub datacentres: BTreeMap<String, String>,
 }
@@ -43,7 +43,7 @@ impl MembershipSnapshot {
         let centre = self.datacentre_of(node);
         let weights = self.weights.iter().filter(|(other, _)| self.datacentre_of(other) == centre);
         let others = weights.filter(|(other, weight)| *other != node && **weight > 0).count();
-        others + usize::from(weight > 0) >= self.replicas
+        others + usize::from(weight > 0) >= self.replication_factor
     }
 
     /// Returns those of `nodes` that are members and not busy.

@@ -78,12 +78,12 @@ pub(crate) fn refers_to_leader(selector: &str) -> bool {
 }
 
 /// Whether all `selectors` mean the same nodes at any time, unlike `leader` or `first`.
-pub(crate) fn select_fixed_nodes(selectors: &[String]) -> bool {
+pub(crate) fn are_fixed_selectors(selectors: &[String]) -> bool {
     selectors.iter().all(|text| Selector::parse(text).state().is_none())
 }
 
 /// Returns the role of the first selector that has the form `leader:ROLE`, `follower:ROLE` and so on.
-pub(crate) fn leader_role(selectors: &[String]) -> Option<&str> {
+pub(crate) fn state_selector_role(selectors: &[String]) -> Option<&str> {
     selectors.iter().find_map(|selector| match Selector::parse(selector) {
         Selector::State(_, role) => role,
         _ => None,
@@ -107,7 +107,7 @@ pub struct NodeBindings {
     /// The list from which state selectors pick. If any selector refers to the leader, the leader is first.
     pub ranked_nodes: Vec<String>,
     /// How many nodes at the end of `ranked_nodes` have another leader (in another shard), so are not `followers`.
-    pub other_role_node_count: usize,
+    pub other_shard_node_count: usize,
     /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
     /// All nodes that were leaders at a scenario's last `await: leader` step. A sharded cluster has several.
@@ -118,7 +118,8 @@ impl NodeBindings {
     /// Returns bindings in which the first node leads. With `leader:ROLE`, `ranked_nodes` has only that role's nodes.
     pub fn new(all: Vec<String>, selectors: &[String], suite: &Suite) -> NodeBindings {
         // An unknown role is reported when its selector is resolved.
-        let role = leader_role(selectors).and_then(|name| suite.nodes_of_role(name, &[]).ok());
+        let role =
+            state_selector_role(selectors).and_then(|name| suite.nodes_of_role(name, &[]).ok());
         let order =
             all.iter().filter(|node| role.as_ref().is_none_or(|nodes| nodes.contains(node)));
         NodeBindings {
@@ -130,7 +131,7 @@ impl NodeBindings {
 
     pub(crate) fn followers(&self) -> &[String] {
         self.ranked_nodes
-            .get(1..self.ranked_nodes.len() - self.other_role_node_count)
+            .get(1..self.ranked_nodes.len() - self.other_shard_node_count)
             .unwrap_or_default()
     }
 

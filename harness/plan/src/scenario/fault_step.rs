@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::configuration::Reconfiguration;
 use crate::fault::schema::TRIGGER_KEYS;
 use crate::fault::selector::{
-    NodeBindings, NodeState, Selector, refers_to_leader, select_fixed_nodes,
+    NodeBindings, NodeState, Selector, are_fixed_selectors, refers_to_leader,
 };
 use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
@@ -123,7 +123,7 @@ impl FaultStep {
     /// Whether the step names its nodes, so that they are the same in every round.
     pub fn has_fixed_nodes(&self) -> bool {
         let selectors = self.spec.all_selectors();
-        !selectors.is_empty() && select_fixed_nodes(&selectors)
+        !selectors.is_empty() && are_fixed_selectors(&selectors)
     }
 
     /// Returns the step's change to quorum sizes or node weights, if any. The change does not depend on the seed.

@@ -253,7 +253,7 @@ pub fn initial_bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suit
     // If the steps begin with a named node of a role that runs a built-in target, as in `kill: { nodes: n4 }`, put that
     // role's nodes first, so that `await: new-leader` refers to them.
     if let Some(Selector::Node(node)) = selectors.first().map(|text| Selector::parse(text))
-        && selector::select_fixed_nodes(&selectors)
+        && selector::are_fixed_selectors(&selectors)
         && let Some(role) = suite.roles().iter().find(|role| role.contains(node))
         && role.ready_made.is_some()
     {

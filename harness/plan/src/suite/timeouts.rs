@@ -94,7 +94,7 @@ impl Suite {
 
     /// Returns how long the cluster may take to become available again after the faults.
     pub fn recovery_timeout(&self) -> Duration {
-        let default = self.timeouts.availability_timeout().max(self.phases.quiesce);
+        let default = self.timeouts.default_availability_timeout().max(self.phases.quiesce);
         self.timeouts.recovery.unwrap_or(default)
     }
 }
@@ -117,11 +117,11 @@ impl Timeouts {
 
     /// Returns how long the warm-up phase may be extended while no update has been acknowledged.
     pub fn warm_up(&self) -> Duration {
-        self.warm_up.unwrap_or(self.availability_timeout())
+        self.warm_up.unwrap_or(self.default_availability_timeout())
     }
 
     /// Returns how long a started server may take to serve requests. The defaults of `warm-up` and `recovery` use it.
-    fn availability_timeout(&self) -> Duration {
+    fn default_availability_timeout(&self) -> Duration {
         self.startup().max(Duration::from_mins(1))
     }
 
@@ -141,7 +141,8 @@ impl Timeouts {
 
     /// Unsets `setup`, `command`, `warm-up` and `recovery` if they equal their defaults. `quiesce` is `phases.quiesce`.
     pub(super) fn unset_defaults(&mut self, quiesce: Duration) {
-        let (default, availability_timeout) = (Timeouts::default(), self.availability_timeout());
+        let (default, availability_timeout) =
+            (Timeouts::default(), self.default_availability_timeout());
         self.setup.take_if(|timeout| *timeout == default.setup());
         self.command.take_if(|timeout| *timeout == default.command());
         self.warm_up.take_if(|timeout| *timeout == availability_timeout);

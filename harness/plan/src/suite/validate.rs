@@ -145,7 +145,7 @@ fn validate_nodes(suite: &Suite) -> ValidationResult {
 
 /// `abandon: share` makes clients disconnect during that fraction of their updates. Returns why it is invalid here.
 fn abandon_error(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
-    match workload.without_command() {
+    match workload.without_check_command() {
         _ if !(0.0..=1.0).contains(&share) => Some("must be from 0 to 1"),
         WorkloadSpec::Lock(_) => Some("does not work with locks, which may end with a connection"),
         WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_) => {
@@ -162,7 +162,7 @@ fn validate_workloads(suite: &Suite) -> ValidationResult {
         let keyspace = spec.keyspace();
         let name = spec.build().describe().name;
         let path = yaml_path!["workloads", index, "workload", name];
-        let has_keyspace = !matches!(spec.without_command(), WorkloadSpec::TestTemplate(_));
+        let has_keyspace = !matches!(spec.without_check_command(), WorkloadSpec::TestTemplate(_));
         if has_keyspace && suite.cluster.supports(Capability::Placement) {
             require_keyspace(suite, keyspace, path)?;
         }
@@ -173,8 +173,8 @@ fn validate_workloads(suite: &Suite) -> ValidationResult {
             );
         }
         spec.validate().map_err(|error| ValidationError::at(path, error.to_string()))?;
-        if matches!(spec.without_command(), WorkloadSpec::TestTemplate(test) if test.is_in_containers())
-            && (spec != spec.without_command()
+        if matches!(spec.without_check_command(), WorkloadSpec::TestTemplate(test) if test.is_in_containers())
+            && (spec != spec.without_check_command()
                 || suite.all_groups().iter().all(|group| group.image.is_none()))
         {
             bail_at!(path, "needs `directory`, or else nodes in images and no `check-command`");

@@ -7,7 +7,7 @@ use crate::targets::Description;
 
 /// The description of a ready-made target, with hints on how to install what it needs.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct ReadyMadeTarget {
+pub struct BuiltInTarget {
     /// The name by which a suite selects it, as in `target: etcd`.
     pub name: &'static str,
     /// Tells the user how to install the database's server.
@@ -18,11 +18,11 @@ pub struct ReadyMadeTarget {
     pub text: &'static str,
 }
 
-impl ReadyMadeTarget {
+impl BuiltInTarget {
     /// Sets `python_package`.
     #[must_use]
-    pub const fn with_python_package(self, package: &'static str) -> ReadyMadeTarget {
-        ReadyMadeTarget { python_package: Some(package), ..self }
+    pub const fn with_python_package(self, package: &'static str) -> BuiltInTarget {
+        BuiltInTarget { python_package: Some(package), ..self }
     }
 
     /// Returns the parsed YAML.

@@ -35,7 +35,7 @@ pub struct NodeGroup {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadyMadeRole {
     /// Whether the target's client can ask a node whether it is the leader, and how far it has replicated.
-    pub can_query_role: bool,
+    pub can_query_leadership: bool,
     /// Whether it has a `promote` command, with which the harness performs its failover.
     pub has_promote_command: bool,
 }
@@ -83,7 +83,7 @@ impl NodeGroup {
     }
 
     /// Whether both groups are part of the same cluster. All roles that do not run a built-in target form one cluster.
-    pub fn shares_target_with(&self, other: &NodeGroup) -> bool {
+    pub fn is_in_same_cluster_as(&self, other: &NodeGroup) -> bool {
         self.name == other.name || self.ready_made.is_none() && other.ready_made.is_none()
     }
 

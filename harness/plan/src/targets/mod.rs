@@ -31,7 +31,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-pub use built_in::ReadyMadeTarget;
+pub use built_in::BuiltInTarget;
 pub use capability::Capability;
 pub use group::{NodeGroup, NodeKind, ReadyMadeRole};
 pub use info::{ClientEnvironment, TargetInfo};

@@ -114,7 +114,7 @@ impl TemplateVariables {
         let group_of = |node: &str| groups.iter().find(|group| group.contains(node));
         let has_subclusters = groups.iter().any(|group| group.ready_made.is_some());
         let Some(own) = group_of(&self.node).filter(|_| has_subclusters) else { return self };
-        let is_own_cluster = |group: &NodeGroup| group.shares_target_with(own);
+        let is_own_cluster = |group: &NodeGroup| group.is_in_same_cluster_as(own);
         for nodes in [&mut self.members, &mut self.spares, &mut self.support_nodes] {
             nodes.retain(|peer| group_of(&peer.node).is_none_or(is_own_cluster));
         }

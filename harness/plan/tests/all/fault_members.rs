@@ -25,7 +25,7 @@ fn now() -> MembershipSnapshot {
         weights: weights.into_iter().map(|(node, weight)| (node.to_owned(), weight)).collect(),
         spares: Weights::from([("n5".to_owned(), 1)]),
         busy: BTreeSet::new(),
-        replicas: 3,
+        replication_factor: 3,
         datacentres: BTreeMap::new(),
     }
 }
@@ -96,7 +96,11 @@ fn members_are_lost_only_if_a_majority_is_left() {
 fn a_replacement_keeps_the_replicas_of_each_data_centre() {
     let west = "west".to_owned();
     let datacentres = BTreeMap::from(["n3", "n5"].map(|node| (node.to_owned(), west.clone())));
-    let now = |replicas| MembershipSnapshot { datacentres: datacentres.clone(), replicas, ..now() };
+    let now = |replicas| MembershipSnapshot {
+        datacentres: datacentres.clone(),
+        replication_factor: replicas,
+        ..now()
+    };
     let replace =
         |lost| Act::new::<faults::replace::Replace>(Replacement { lost, by: names(&["n5"]) });
     assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(1)), "n1 by n5");

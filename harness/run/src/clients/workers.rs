@@ -57,7 +57,8 @@ impl Workers {
             let (rate, rate_fraction) = (spec.rate.as_ref(), f64::from(spec.clients).recip());
             let pacing = match (&script, open_loops.for_client(client)) {
                 (Some(script), _) => {
-                    let (client_id, ended_operations) = (client.client, script.ended(number));
+                    let (client_id, ended_operations) =
+                        (client.client, script.ended_operation_counter(number));
                     Pacing::scripted(&plan.script, client_id, start, ended_operations)
                 }
                 (None, Some(arrivals)) => Pacing::OpenLoop(arrivals),

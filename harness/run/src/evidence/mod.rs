@@ -194,7 +194,7 @@ fn check_availability_after_faults(
 /// Reports a key that no checker has seen, because a third-party workload generated it outside its keyspace.
 fn find_key_outside_keyspaces(plan: &Plan, history: &History) -> Option<String> {
     let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
-    specs().find(|it| matches!(it.without_command(), WorkloadSpec::Registered(_)))?;
+    specs().find(|it| matches!(it.without_check_command(), WorkloadSpec::Registered(_)))?;
     let mut keys = history.operation_refs().filter_map(OperationRef::key);
     let key = keys.find(|key| specs().all(|it| key.split(':').next() != Some(it.keyspace())))?;
     Some(format!(

@@ -65,12 +65,12 @@ struct NodeStats {
 /// The operations that began after the last fault. Times are nanoseconds since the run began.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct OperationsAfterFaults {
-    pub(crate) first_attempt: Option<u64>,
+    pub(crate) first_attempt_at: Option<u64>,
     /// The time of the first success. A relapse clears it.
-    pub(crate) first_success: Option<u64>,
-    pub(crate) last_event: Option<u64>,
+    pub(crate) first_success_at: Option<u64>,
+    pub(crate) last_event_at: Option<u64>,
     /// Whether the latest completion is a success.
-    pub(crate) is_serving: bool,
+    pub(crate) latest_succeeded: bool,
     errors_in_a_row: u64,
     relapses: u64,
 }
@@ -200,10 +200,10 @@ impl OperationSeries {
         self.cluster.observe(event);
         node.after_faults.observe(event);
         if have_faults_begun && node.errors == 0 && node.after_faults.has_relapsed() {
-            node.after_faults.first_success = None;
+            node.after_faults.first_success_at = None;
             node.after_faults.relapses += 1;
-            let successes = self.nodes.values().filter_map(|it| it.after_faults.first_success);
-            self.cluster.first_success = successes.min();
+            let successes = self.nodes.values().filter_map(|it| it.after_faults.first_success_at);
+            self.cluster.first_success_at = successes.min();
             return;
         }
         if have_faults_begun || event.kind == Kind::Invoke {
@@ -251,20 +251,20 @@ impl OperationSeries {
 
 impl OperationsAfterFaults {
     fn has_relapsed(&self) -> bool {
-        self.first_success.is_some()
+        self.first_success_at.is_some()
             && self.errors_in_a_row >= RELAPSE_ERRORS
             && self.relapses < RELAPSES_MAX
     }
 
     fn observe(&mut self, event: &Event) {
-        self.first_attempt.get_or_insert(event.time);
-        self.last_event = Some(event.time);
+        self.first_attempt_at.get_or_insert(event.time);
+        self.last_event_at = Some(event.time);
         if event.kind != Kind::Invoke {
-            self.is_serving = event.kind == Kind::Ok;
-            self.errors_in_a_row = if self.is_serving { 0 } else { self.errors_in_a_row + 1 };
+            self.latest_succeeded = event.kind == Kind::Ok;
+            self.errors_in_a_row = if self.latest_succeeded { 0 } else { self.errors_in_a_row + 1 };
         }
-        if self.is_serving {
-            self.first_success.get_or_insert(event.time);
+        if self.latest_succeeded {
+            self.first_success_at.get_or_insert(event.time);
         }
     }
 }

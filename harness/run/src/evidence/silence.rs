@@ -80,7 +80,10 @@ impl ResponseBaseline {
     }
 
     /// If several of the `client_nodes` have responded and none is a standby, expects all of them to respond.
-    pub(crate) fn with_placement(self, client_nodes: &BTreeSet<String>) -> ResponseBaseline {
+    pub(crate) fn expecting_answers_from(
+        self,
+        client_nodes: &BTreeSet<String>,
+    ) -> ResponseBaseline {
         let are_alike = !self.has_standby && client_nodes.intersection(&self.answering).count() > 1;
         let expected_to_answer = if are_alike { client_nodes.clone() } else { BTreeSet::new() };
         ResponseBaseline { expected_to_answer, ..self }
@@ -148,7 +151,7 @@ mod tests {
         let request = Unserved { node: node.into(), error: error.into(), ..Unserved::default() };
         let placed = ["n1", "n2", "n4"].map(str::to_owned).into();
         let responses = ResponseBaseline::from_history(&history, "k", Duration::from_secs(1))
-            .with_placement(&placed);
+            .expecting_answers_from(&placed);
         let silence = responses.detect_silence(request, failure)?;
         assert_eq!(silence.to_event(false).f.name(), Limits::NAME);
         Some(silence.to_event(true).f.name().to_owned())

@@ -143,7 +143,7 @@ impl<'h> WorkloadHistory<'h> {
     }
 
     /// Returns the nodes whose latest operation followed the last fault, and was answered without an error.
-    pub(crate) fn serving_nodes(&self) -> BTreeSet<&str> {
+    pub(crate) fn nodes_answering_after_faults(&self) -> BTreeSet<&str> {
         let mut latest = BTreeMap::new();
         latest.extend(self.attempts.iter().map(|attempt| (attempt.node(), attempt)));
         latest.retain(|_, attempt| attempt.operation.is_ok() && self.is_after_faults(attempt));

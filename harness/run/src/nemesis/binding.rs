@@ -54,7 +54,7 @@ impl FaultScheduler {
         // Forget the leader: if the membership change has to wait, another node may lead by then.
         self.resolved_leaders.remove(&(fault.spec, fault.at));
         // `subjects` lists the nodes that could join or leave, best first. Try their node groups in that order.
-        let mut groups = cluster.groups.to_vec();
+        let mut groups = cluster.tested_groups.to_vec();
         let rank = |group: &NodeGroup| first.subjects.iter().position(|node| group.contains(node));
         groups.retain(|group| group.has_membership_commands && rank(group).is_some());
         groups.sort_by_key(rank);
@@ -180,7 +180,7 @@ impl FaultScheduler {
             self.active.values().map(|it| it.planned.clone()).filter(|it| it.spec == fault.spec);
         let mut busy = self.reserved_or_pending_nodes();
         busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.clone()));
-        for group in cluster.groups.clone().iter() {
+        for group in cluster.tested_groups.clone().iter() {
             if group.nodes.iter().any(|it| cluster.is_spare(it)) {
                 let membership = cluster.members().snapshot(group, busy.clone())?;
                 fault = fault.with_spares_replaced(&membership, others);

@@ -48,11 +48,11 @@ impl FaultScheduler {
         }
         let status_clients = cluster.probes();
         let ask = || spawn(async move { catch_up::query_backlogs(&status_clients).await });
-        let answers = timeout(STATUS_TIMEOUT, self.backlog_query.get_or_insert_with(ask)).await;
+        let answers = timeout(STATUS_TIMEOUT, self.catch_up_query.get_or_insert_with(ask)).await;
         let Ok(answers) = answers else {
             return Some("not every node has reported whether it has caught up".to_owned());
         };
-        self.backlog_query = None;
+        self.catch_up_query = None;
         let backlogs = answers.expect("the task that asks the nodes does not panic");
         catch_up_blocker(/* wiped_nodes */ [], &backlogs)
     }

@@ -49,7 +49,7 @@ pub(crate) struct FaultScheduler {
     recovering: BTreeMap<u64, ActiveFault>,
     restart_watch: RestartWatch, // Measures how long restarted nodes take to recover.
     /// A pending query that asks all nodes whether they have caught up. A paused node delays the answer.
-    backlog_query: Option<JoinHandle<CatchUpBacklog>>,
+    catch_up_query: Option<JoinHandle<CatchUpBacklog>>,
     /// For each fault that targets the leader, the node that was chosen. Key: (index in the suite's `faults`, time).
     resolved_leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
@@ -103,7 +103,7 @@ impl FaultScheduler {
             delayed: BTreeMap::new(),
             recovering: BTreeMap::new(),
             restart_watch: RestartWatch::default(),
-            backlog_query: None,
+            catch_up_query: None,
             resolved_leaders: BTreeMap::new(),
             scenarios: scenario::Scenarios::default(),
             changed_groups: BTreeSet::new(),
@@ -233,7 +233,7 @@ impl FaultScheduler {
         }
         let (nemesis, context) = state.with_context(cluster);
         match nemesis.heal(context).await? {
-            Healed::Over => return self.finish_fault(&state),
+            Healed::Done => return self.finish_fault(&state),
             Healed::Started(nodes) => {
                 let recovery = match &state.planned.act {
                     act if act.has_tag(FaultTag::RestoresOldData) => RecoveryCondition::Reconnected,

@@ -53,7 +53,7 @@ pub fn enter_network(
     Ok(network_mode)
 }
 
-/// Builds the target, unpacks images and calls [`announce`]. Call it before [`enter_network`], because the internet and
+/// Builds the target, unpacks images and calls [`announce_services_and_hosts`]. Call it before [`enter_network`], because the internet and
 /// Docker are unreachable from inside the namespaces.
 pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     require_secrets(&plan.suite)?;
@@ -63,7 +63,7 @@ pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     for name in plan.suite.all_groups().iter().filter_map(|group| group.image.as_ref()).unique() {
         observer.message(&format!("image   {name} ({:.12})", Image::open(name)?.digest()));
     }
-    announce(&plan.suite, plan.cuts_links(), observer);
+    announce_services_and_hosts(&plan.suite, plan.cuts_links(), observer);
     Ok(())
 }
 
@@ -107,7 +107,7 @@ fn forward_until_exit(
 }
 
 /// Tells the user what the run will do to the Compose services or remote hosts of `suite`, if it has any.
-pub fn announce(suite: &Suite, may_partition: bool, observer: &dyn RunObserver) {
+pub fn announce_services_and_hosts(suite: &Suite, may_partition: bool, observer: &dyn RunObserver) {
     if let Some(project) = suite.cluster.project() {
         announce_compose_services(project, observer);
     }

@@ -53,7 +53,8 @@ impl Prober<'_, '_> {
             // These kinds of operation worked before the faults. `Named` is one function, such as `cas`.
             if matches!(kind, OperationKind::Named(_)) && self.workload_history.has_faults() {
                 let request = ProbeRequest::Function(kind);
-                let has_recovered = outcomes.cluster.is_serving || self.probe(request).await?;
+                let has_recovered =
+                    outcomes.cluster.latest_succeeded || self.probe(request).await?;
                 if !has_recovered {
                     return Ok(());
                 }
@@ -185,7 +186,7 @@ impl Prober<'_, '_> {
         }
         let series = self.stats.by_kind.get(request.kind());
         self.stats.peers(request.kind()).contains(node)
-            && !series.is_some_and(|it| it.on_node(node).is_serving)
+            && !series.is_some_and(|it| it.on_node(node).latest_succeeded)
     }
 
     /// Whether a rejection is an outage. Built-in clients can read from any node; otherwise only `peers` must serve.

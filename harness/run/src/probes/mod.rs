@@ -128,7 +128,7 @@ pub(crate) async fn probe_availability(
         let stats = run.availability.stats_of(&*workload);
         let is_served = |kind| {
             workload_history.succeeded_after_faults(kind)
-                && stats.by_kind.get(kind).is_none_or(|series| series.cluster.is_serving)
+                && stats.by_kind.get(kind).is_none_or(|series| series.cluster.latest_succeeded)
         };
         let is_known_available = !workload_history.has_faults()
             && !plan.suite.must_recover

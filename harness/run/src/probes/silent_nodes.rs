@@ -30,13 +30,13 @@ impl Prober<'_, '_> {
         self.set_recording(false); // Keep these probes out of the history.
         let keyspace = self.workload.describe().keyspace;
         let baseline = ResponseBaseline::from_history(self.history, keyspace, self.timeout)
-            .with_placement(&self.client_nodes);
+            .expecting_answers_from(&self.client_nodes);
         // One request of each kind is enough, so skip those for one specific function, such as `cas`.
         let whole_kinds = requests.iter().filter(|it| !matches!(it, ProbeRequest::Function(_)));
         let requests = whole_kinds.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
             let kind_stats = self.stats.by_kind.get(request.kind());
-            if kind_stats.is_some_and(|stats| stats.on_node(name).is_serving)
+            if kind_stats.is_some_and(|stats| stats.on_node(name).latest_succeeded)
                 || self.silent_nodes.contains(name)
                 || is_probed_later(self, name, request)
             {

@@ -40,7 +40,10 @@ pub(crate) async fn await_responsive_nodes(
         let runs_drivers = !is_scripted && workload_history.kinds().contains(&driver);
         if runs_drivers && !workload_history.succeeded_after_faults(&driver) {
             poller.await_success(index, &driver).await?;
-        } else if !is_scripted && has_final_drain && workload_history.serving_nodes().is_empty() {
+        } else if !is_scripted
+            && has_final_drain
+            && workload_history.nodes_answering_after_faults().is_empty()
+        {
             // Poll with enqueues (updates). A timed-out dequeue may take a message, which would hide a real loss.
             poller.await_success(index, &OperationKind::Update).await?;
         } else {
@@ -96,7 +99,7 @@ impl ReadinessPoller<'_, '_> {
         workload_history: &WorkloadHistory<'_>,
         history: &History,
     ) -> Result<()> {
-        let serving = workload_history.serving_nodes();
+        let serving = workload_history.nodes_answering_after_faults();
         let members = self.supervisor.members();
         let (answering, silent): (Vec<_>, Vec<_>) =
             members.iter().cloned().partition(|(name, _)| serving.contains(&**name));

@@ -139,7 +139,7 @@ impl StabilityWatch {
 }
 
 /// Waits until each restarted node is stable or in a crash loop, and then lists the tolerated exits in the report.
-pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Result<()> {
+pub(crate) async fn await_restarted_nodes_stable(supervisor: &mut Supervisor<'_>) -> Result<()> {
     let mut watch = StabilityWatch::start();
     while !watch.is_over(supervisor).await? {
         sleep(POLL_INTERVAL).await;

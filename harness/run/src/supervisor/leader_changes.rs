@@ -36,7 +36,7 @@ impl LeaderChanges {
         if initial.is_empty() && later.is_empty() {
             return None;
         }
-        let changes = cluster.groups.iter().map(|group| {
+        let changes = cluster.tested_groups.iter().map(|group| {
             let [initial, later] =
                 [initial, &later].map(|all| all.iter().filter(|node| group.contains(node)));
             count_changes(initial.collect(), later)

@@ -34,7 +34,7 @@ use crate::progress::ProgressDisplay;
 pub(crate) use self::captures::PacketCaptures;
 pub(crate) use self::context::RunContext;
 pub(crate) use self::cpu_credit::StallAllowance;
-pub(crate) use self::crash_loops::{StabilityWatch, await_stable_nodes};
+pub(crate) use self::crash_loops::{StabilityWatch, await_restarted_nodes_stable};
 use self::elections::ElectionWatch;
 use self::failover::Failover;
 pub(crate) use self::leader_changes::LeaderChanges;
@@ -117,7 +117,7 @@ impl<'r> Supervisor<'r> {
     }
 
     /// Waits until a pending election has ended or missed its deadline, and records the result.
-    pub(crate) async fn finish_elections(&mut self) -> Result<()> {
+    pub(crate) async fn await_and_record_elections(&mut self) -> Result<()> {
         let start = Instant::now();
         while self.elections.should_await_leader(start.elapsed()) {
             sleep(POLL_INTERVAL).await;
@@ -160,7 +160,7 @@ impl<'r> Supervisor<'r> {
         &mut self,
         deadline: Instant,
     ) -> Result<Option<String>> {
-        let mut groups = self.cluster.groups.to_vec();
+        let mut groups = self.cluster.tested_groups.to_vec();
         groups.retain(|group| self.scheduler.changed_groups.contains(&group.name));
         while let Some(group) = groups.last() {
             let nodes = self.cluster.members().peers_of(&group.nodes[0]);

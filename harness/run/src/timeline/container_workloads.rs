@@ -54,8 +54,8 @@ impl ContainerWorkloads {
         let mut found =
             ContainerWorkloads { gaps: assertion_gaps(cluster), ..ContainerWorkloads::default() };
         let runs_locally = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
-        if plan.suite.workloads.iter().any(|it| runs_locally(it.workload.without_command())) {
-            let why_lost = library::find_loss_on_machine();
+        if plan.suite.workloads.iter().any(|it| runs_locally(it.workload.without_check_command())) {
+            let why_lost = library::find_assertion_loss_on_machine();
             found.gaps.extend(why_lost.map(|reason| lost_assertions_gap("test commands", &reason)));
         }
         let (containers, mut manifest) = inspect_containers(cluster)?;
@@ -146,7 +146,10 @@ impl ContainerWorkloads {
 
     /// Waits for self-driven containers to exit, since they may end with a check. One that neither exits nor evaluates
     /// an assertion has checked nothing.
-    pub(crate) async fn await_self_driven(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
+    pub(crate) async fn await_self_driven_exits(
+        &self,
+        supervisor: &mut Supervisor<'_>,
+    ) -> Result<()> {
         let Supervisor { run, cluster, .. } = supervisor;
         let deadline = Instant::now() + self.timeout;
         for name in &self.self_driven {

@@ -35,7 +35,7 @@ pub(crate) enum RecoveryState {
 pub(crate) struct ExpectedTraffic<'a> {
     pub(crate) nodes: &'a [String],
     /// The nodes that have a client that uses no other node.
-    pub(crate) pinned: Vec<&'a str>,
+    pub(crate) nodes_with_own_client: Vec<&'a str>,
     /// A node or operation that clients have not tried since this time is not waited for.
     pub(crate) recent_since: u64,
 }
@@ -145,7 +145,8 @@ impl RecoveryState {
             let pinned = clients.filter(|it| it.nodes.len() == 1).map(|it| &*it.nodes[0]).collect();
             let window = run.plan.suite.workloads[index].timeout + RETRY_PAUSE_MAX;
             let recent_since = run.recorder.clock().now().saturating_sub(window.as_nanos() as u64);
-            let traffic = ExpectedTraffic { nodes: &nodes, pinned, recent_since };
+            let traffic =
+                ExpectedTraffic { nodes: &nodes, nodes_with_own_client: pinned, recent_since };
             let stats = run.availability.stats_of(&**workload);
             latest = latest.max(traffic.recovery(workload.describe().keyspace, &stats));
         }
@@ -164,9 +165,9 @@ impl ExpectedTraffic<'_> {
         for node in stats.all.peers(Some(&stats.all)) {
             let after_faults = stats.all.on_node(node);
             // Clients that a fault has driven to other nodes return after a moment.
-            let is_expected = self.pinned.contains(&node)
-                || after_faults.first_success.is_some()
-                || after_faults.last_event.unwrap_or(stats.healed_at) >= self.recent_since;
+            let is_expected = self.nodes_with_own_client.contains(&node)
+                || after_faults.first_success_at.is_some()
+                || after_faults.last_event_at.unwrap_or(stats.healed_at) >= self.recent_since;
             if self.is_running(node) && is_expected {
                 let operation = format!("operation of {keyspace} through {node}");
                 candidates.push(required_recovery(after_faults, operation));
@@ -204,17 +205,18 @@ impl ExpectedTraffic<'_> {
         after_faults: OperationsAfterFaults,
         operation: String,
     ) -> Option<RecoveryState> {
-        let Some(success) = after_faults.first_success else {
-            return (after_faults.last_event? >= self.recent_since)
+        let Some(success) = after_faults.first_success_at else {
+            return (after_faults.last_event_at? >= self.recent_since)
                 .then_some(RecoveryState::Awaiting(operation));
         };
-        let idle = after_faults.first_attempt?.saturating_sub(stats.all.cluster.first_success?);
+        let idle =
+            after_faults.first_attempt_at?.saturating_sub(stats.all.cluster.first_success_at?);
         Some(RecoveryState::AvailableSince(success - idle))
     }
 }
 
 fn required_recovery(after_faults: OperationsAfterFaults, operation: String) -> RecoveryState {
-    let first_success = after_faults.first_success;
+    let first_success = after_faults.first_success_at;
     first_success.map_or(RecoveryState::Awaiting(operation), RecoveryState::AvailableSince)
 }
 
@@ -230,7 +232,7 @@ mod tests {
         let mut stats = WorkloadStats::new(RegisterOptions::default().build());
         history_of(steps).events().iter().for_each(|event| stats.observe(event));
         let nodes = ["n1", "n2"].map(String::from);
-        ExpectedTraffic { nodes: &nodes, pinned: pinned.to_vec(), recent_since }
+        ExpectedTraffic { nodes: &nodes, nodes_with_own_client: pinned.to_vec(), recent_since }
             .recovery("r", &stats)
     }
 

@@ -67,7 +67,7 @@ impl LoadPeriod {
     }
 
     fn low_load_gap(&self, config: &Load, history: &History) -> Option<Gap> {
-        let spec = config.workload.without_command();
+        let spec = config.workload.without_check_command();
         // This workload runs the user's own programs, which may take any time and report their own failures.
         if matches!(spec, WorkloadSpec::TestTemplate(_)) {
             return None;

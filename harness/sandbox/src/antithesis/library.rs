@@ -66,14 +66,14 @@ fn is_foreign(path: &Path) -> bool {
 }
 
 /// Returns why events of programs outside images do not arrive, if they do not.
-pub fn find_loss_on_machine() -> Option<String> {
+pub fn find_assertion_loss_on_machine() -> Option<String> {
     is_foreign(PATH.as_ref())
         .then(|| format!("this machine has {PATH}, which schism replaces only in images"))
 }
 
 /// Returns why events of the container at `home` do not arrive, if there is a sign of that. `overlay` is its root
 /// without its mounts.
-pub fn find_loss(home: &Path, overlay: &Path) -> Option<String> {
+pub fn find_assertion_loss_in_image(home: &Path, overlay: &Path) -> Option<String> {
     if fs::read(shared_directory(home).join(LOST_FLAG)).is_ok_and(|it| it == b"1") {
         return Some(format!("a process failed to write to {MOUNT_POINT}"));
     }
@@ -165,9 +165,9 @@ mod tests {
         crate::home::write_file(&path("lib/libvoidstar.so"), "no library").unwrap();
         fs::create_dir_all(path("usr/lib")).unwrap();
         std::os::unix::fs::symlink("/opt/placeholder", path("usr/lib/libvoidstar.so")).unwrap();
-        assert!(find_loss(root.path(), root.path()).is_some());
+        assert!(find_assertion_loss_in_image(root.path(), root.path()).is_some());
         replace(root.path(), "").unwrap();
-        assert_eq!(find_loss(root.path(), root.path()), None);
+        assert_eq!(find_assertion_loss_in_image(root.path(), root.path()), None);
         assert_eq!(fs::read(path("lib/libvoidstar.so")).unwrap(), b"no library");
         assert!(!String::from_utf8_lossy(REPLACEMENT).contains("libc.so"));
     }

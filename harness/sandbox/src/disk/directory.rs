@@ -91,12 +91,12 @@ impl DataDirectory {
 
     /// Makes everything on a mounted disk durable. The node may be running.
     pub fn settle(&self) -> Result<()> {
-        let result = self.mounted().map_or(Ok(()), MountedDisk::settle);
+        let result = self.mounted().map_or(Ok(()), MountedDisk::make_all_durable);
         result.with_context(|| format!("failed to make {} durable", self.path.display()))
     }
 
     /// Writes a file in the node's directory. A link of that name is replaced.
-    pub fn write_beside(&self, name: &str, text: &str) -> Result<()> {
+    pub fn write_in_node_directory(&self, name: &str, text: &str) -> Result<()> {
         let path = self.home.join(name);
         let write = || {
             self.verify_parents(&path)?;
@@ -115,7 +115,7 @@ impl DataDirectory {
             self.refuse_hard_links()?;
             Ok(erase(&self.path)?)
         })?;
-        self.write_beside("wiped", "")?;
+        self.write_in_node_directory("wiped", "")?;
         Ok(erased)
     }
 

@@ -17,7 +17,7 @@ use super::overlay::{create_directory, mount_image, permit, write_etc};
 use super::owners::Ownership;
 use super::volumes::Volume;
 use super::{ENTRYPOINT, EXEC_SCRIPT, Guest, Image, Mount};
-use crate::home::{disk_of, resolve, write_file};
+use crate::home::{data_directory_of, resolve, write_file};
 use crate::isolation::container::{self, NAME, USER, with_user};
 use crate::isolation::identity::Identity;
 use crate::isolation::new_root::{self, Bind, Entry, NewRoot, bind};
@@ -68,7 +68,8 @@ impl Rootfs {
         environment: &BTreeMap<String, String>,
     ) -> Result<Rootfs> {
         let process = image.config.process.clone().unwrap_or_default();
-        let (mut options, disk) = (node.options.clone().unwrap_or_default(), disk_of(&node.home));
+        let (mut options, disk) =
+            (node.options.clone().unwrap_or_default(), data_directory_of(&node.home));
         fs::create_dir_all(&disk)?;
         let accounts = Accounts::read(&image.root())?;
         let declared = accounts.user(&declared_user(&options.user, &process));
@@ -192,7 +193,7 @@ impl Rootfs {
     }
 
     /// Returns how the harness must start a container to run `start` in this image.
-    pub fn contain(&self, start: &StartOptions) -> Result<StartOptions> {
+    pub fn container_start_options(&self, start: &StartOptions) -> Result<StartOptions> {
         let mut settings = self.settings.clone();
         settings.environment.extend(start.environment.clone());
         let file = self.save("server.json", &settings)?;
@@ -325,7 +326,7 @@ fn binds(
         binds.insert(first_inner.unwrap_or(binds.len()), bind);
     };
     for volume in volumes {
-        add(Bind::new(Some(&disk_of(home).join(&volume.subdirectory)), &volume.path));
+        add(Bind::new(Some(&data_directory_of(home).join(&volume.subdirectory)), &volume.path));
     }
     for Mount { target, storage, subpath, is_read_only, .. } in mounts.iter().cloned() {
         add(Bind { source: Some(storage), subpath, target, is_read_only });

@@ -6,7 +6,7 @@ use super::mounts::{CopyOwners, Mount};
 use super::owners::Ownership;
 use super::rootfs::Rootfs;
 use crate::disk::DataDirectory;
-use crate::home::{disk_of, resolve};
+use crate::home::{data_directory_of, resolve};
 
 impl Rootfs {
     /// Copies the image's contents of each volume to a new disk, as Docker does.
@@ -19,7 +19,7 @@ impl Rootfs {
         for mount in &self.mounts {
             mount.seed(root, &self.home, owners)?;
         }
-        self.mounts.retain(|it| it.storage.starts_with(disk_of(&self.home)));
+        self.mounts.retain(|it| it.storage.starts_with(data_directory_of(&self.home)));
         for volume in &self.volumes {
             let source = resolve(root, &volume.path)?;
             data.seed(&volume.subdirectory, &source)?;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use checker::notes::{Limits, RunNote as _};
 use checker::{Gap, History, Reason};
-use crash::{ACKNOWLEDGED, Recorded, Steps};
+use crash::{ACKNOWLEDGED_FILE, Recorded, Steps};
 use faults::crash_point::CrashPoint;
 use plan::fault::FaultSpec;
 use plan::targets::templates::Templates;
@@ -33,7 +33,7 @@ impl Server {
     /// on, an fsync may be made to fail. At the point `restart`, the server restarts after the workload.
     pub(super) async fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let (fails_fsync, events_file) =
-            (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
+            (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED_FILE));
         let recorder = self.mount(options)?;
         let detects_lost_updates =
             self.session.workloads.iter().any(|client| checks_durability(&*client.workload));
@@ -52,7 +52,7 @@ impl Server {
         self.cluster.await_caught_up().await?; // Waits until the server accepts reads.
         if self.plan.suite.cluster.syncs_first_start() {
             // Make the files of the first start durable, and check no crash point before this one.
-            self.mounted_disk()?.settle()?;
+            self.mounted_disk()?.make_all_durable()?;
             summary.first = self.mounted_disk()?.current_crash_point()?;
         }
         self.set_up_workloads().await?;

@@ -11,7 +11,7 @@ use anyhow::Result;
 use checker::{Event, Finding};
 use cluster::Cluster;
 use cluster::tasks::block_on;
-use crash::{ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Subject};
+use crash::{ACKNOWLEDGED_FILE, Check, Outcome, Recorded, STATE_DIR, Subject};
 use plan::Plan;
 use plan::suite::Suite;
 use results::{RunDirectory, RunInfo};
@@ -19,7 +19,7 @@ use run::checking::read_history;
 use run::clients::Clients;
 use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
-use sandbox::home::LOG;
+use sandbox::home::LOG_FILE;
 use tokio::runtime::Runtime;
 use workloads::Datatype;
 
@@ -117,11 +117,11 @@ impl Subject for ServerSubject {
     fn save_evidence(&mut self, directory: &Path, repro_command: &str) -> Result<()> {
         let Server { plan, session, findings, events_before_crash, .. } = &self.server;
         let (run, history) = (RunDirectory::open(directory)?, session.history()?);
-        write_events(&directory.join(ACKNOWLEDGED), &session.events[..*events_before_crash])?;
+        write_events(&directory.join(ACKNOWLEDGED_FILE), &session.events[..*events_before_crash])?;
         write_events(&run.history(), history.events())?;
         batch::write_yaml(&**plan, &run.plan())?;
         fs::create_dir_all(run.node(&session.node))?;
-        fs::copy(self.server.log(), run.node(&session.node).join(LOG))?;
+        fs::copy(self.server.log(), run.node(&session.node).join(LOG_FILE))?;
         let info = RunInfo {
             suite: plan.suite.suite.clone(),
             seed: plan.seed,
@@ -138,7 +138,7 @@ impl Subject for ServerSubject {
 
 impl Server {
     pub(super) fn log(&self) -> PathBuf {
-        self.directory.node(&self.session.node).join(LOG)
+        self.directory.node(&self.session.node).join(LOG_FILE)
     }
 
     async fn check(&mut self, check: &Check) -> Result<Outcome> {
@@ -152,7 +152,7 @@ impl Server {
             (events.len().min(check.position as usize), check.timeout);
         self.session.resume(&events[..self.events_before_crash]);
         let instance = self.cluster.local_instance(&self.session.node)?;
-        instance.reset(&self.directory.path().join(STATE))?; // Installs the files of the crash state.
+        instance.reset(&self.directory.path().join(STATE_DIR))?; // Installs the files of the crash state.
         let resumed_len = self.session.events.len();
         if let Some(options) = &check.recorder {
             // The recovery is recorded too. Each file operation is stamped with the history's length at that time.
@@ -170,7 +170,7 @@ impl Server {
         if let Some(options) = &check.recorder {
             self.mounted_disk()?.current_crash_point()?;
             self.session.mark_reads_unchecked(resumed_len);
-            write_events(&options.directory.join(ACKNOWLEDGED), &self.session.events)?;
+            write_events(&options.directory.join(ACKNOWLEDGED_FILE), &self.session.events)?;
         }
         Ok(outcome)
     }

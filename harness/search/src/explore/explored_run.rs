@@ -44,7 +44,7 @@ impl ExploredRun {
         self.add_coverage(&run, &summary, state);
         state.results.scope.merge(&Scope::of(&summary, &outcome.findings)); // What was and was not checked.
         let findings = outcome.unexpected_findings();
-        let target_name = fingerprint_target(&self.plan); // It keeps the bugs of different targets apart.
+        let target_name = target_name_for_bugs(&self.plan); // It keeps the bugs of different targets apart.
         let symptoms = BugSymptom::all(&target_name, &outcome.symptoms, &outcome.findings);
         let not_valid = findings.iter().filter(|finding| finding.verdict() != Verdict::Valid);
         // Checkers that only ask whether the plan took effect are often undecided (`is_expected`), so prefer any other.
@@ -169,7 +169,7 @@ impl ExploredRun {
 }
 
 /// Returns the target's name for use in bug fingerprints. It is empty for the default target, the bundled store.
-pub(crate) fn fingerprint_target(plan: &Plan) -> String {
+pub(crate) fn target_name_for_bugs(plan: &Plan) -> String {
     let name = plan.suite.cluster.target_name();
     if name == BUNDLED_STORE_NAME { String::new() } else { name }
 }

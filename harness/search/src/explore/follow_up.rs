@@ -80,7 +80,7 @@ fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.directory.join(&bug.directory))?;
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
     // Replay one at a time. Parallel replays would slow the exploration's other runs, which have deadlines.
-    let (executor, times) = (explorer.run_executor(), 1); // This executor has the limits of the exploration's own runs.
+    let (executor, times) = (explorer.executor_for_runs(), 1); // This executor has the limits of the exploration's own runs.
     let replay = |_| executor.count_anomaly(&plan, signature(bug), times, &scratch);
     let shown = (0..REPLAYS).map(replay).sum::<Result<usize>>()?;
     Ok(FollowUp::Replayed(Replays { shown, of: REPLAYS }))

@@ -11,7 +11,7 @@ use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use batch::executor::Executor;
-use batch::runs::{MergedExploration, ensure_unused};
+use batch::runs::{MergedExploration, ensure_no_results_named};
 use itertools::Itertools as _;
 use results::explore::Bug;
 
@@ -81,7 +81,7 @@ impl ExplorationShards {
         let merge_group = |(number, group): (usize, ShardGroup)| {
             let suffix = if number == 1 { String::new() } else { format!("-{number}") };
             let name = format!("{SUBDIRECTORY_PREFIX}{suffix}");
-            ensure_unused(directory, &name)?;
+            ensure_no_results_named(directory, &name)?;
             // This explorer runs nothing. It only rewrites the commands that reproduce bugs for the new directory.
             let explorer = Explorer {
                 directory: directory.join(name),

@@ -35,7 +35,7 @@ use batch::executor::{Cancelled, Executor, LOG_INTERVAL};
 use batch::runs::Shard;
 use batch::{RunOutcome, Seeds};
 use explored_run::ExploredRun;
-pub(crate) use explored_run::fingerprint_target;
+pub(crate) use explored_run::target_name_for_bugs;
 use follow_up::FollowUp;
 use itertools::Itertools as _;
 pub use merge::ExplorationShards;
@@ -126,7 +126,7 @@ impl Explorer {
         self.directory.join("scratch")
     }
 
-    fn run_executor(&self) -> Executor {
+    fn executor_for_runs(&self) -> Executor {
         let mut executor = self.executor.clone();
         executor.min_idle_cpu = IDLE_CPU_MIN;
         executor.run_options.push(TIME_BUDGET.to_owned());
@@ -178,7 +178,7 @@ impl<'s> ActiveExploration<'s> {
     }
 
     fn execute_runs(&self, initial_runs: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
-        let (explorer, executor) = (self.explorer, self.explorer.run_executor());
+        let (explorer, executor) = (self.explorer, self.explorer.executor_for_runs());
         for note in &initial_runs.messages {
             (explorer.show_progress)(note);
         }
@@ -237,7 +237,7 @@ impl<'s> ActiveExploration<'s> {
         // Wait for the initial runs. They find the most bugs per second, so they get the machine to themselves.
         let shard = self.state().shard.unwrap_or(Shard::UNSHARDED);
         let initial_count =
-            (0..initial_runs.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;
+            (0..initial_runs.recipes.len() as u64).filter(|it| shard.owns_run(*it)).count() as u64;
         let has_initial_runs_left = || self.state().corpus.runs() < initial_count;
         while has_initial_runs_left() && ended_runs.recv().is_ok() {}
         while self.explorer.executor.stopped().is_none() {

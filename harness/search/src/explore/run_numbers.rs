@@ -26,7 +26,7 @@ impl RunNumbers {
     pub(super) fn take_next(&mut self, shard: Shard) -> u64 {
         let mut number = self.drawn.wrapping_add(1);
         // Shards are assigned runs by an index that counts from 0, but run numbers count from 1.
-        while !shard.has_run(number.wrapping_sub(1)) || !self.ahead.insert(number) {
+        while !shard.owns_run(number.wrapping_sub(1)) || !self.ahead.insert(number) {
             number = number.wrapping_add(1);
         }
         self.extend_used_prefix();

@@ -36,7 +36,7 @@ impl ExplorationState {
         let results = &self.results;
         let directories = results.bugs.iter().map(|bug| &bug.directory);
         let directories = directories.chain(results.undecided.iter().map(|run| &run.directory));
-        for (_, name) in (0..).zip(directories).filter(|(index, _)| shard.has_run(*index)) {
+        for (_, name) in (0..).zip(directories).filter(|(index, _)| shard.owns_run(*index)) {
             copy_run(&base_dir.join(name), &dir.join(name))?;
         }
         let mut state = ExplorationState::new(self.space.clone(), results.seed, Some(shard));

@@ -13,7 +13,7 @@ pub fn can_be_rechecked(history: &History) -> bool {
 
 /// Returns `saved` if it has a violation. Otherwise an earlier release's `schism report` has wrongly overwritten it,
 /// as only failing states are saved. The finding is then rebuilt from the cause of failure stored in `directory`.
-pub fn findings(directory: &Path, saved: Vec<Finding>) -> Vec<Finding> {
+pub fn restore_findings(directory: &Path, saved: Vec<Finding>) -> Vec<Finding> {
     if saved.iter().any(|finding| finding.verdict() == Verdict::Invalid) {
         return saved;
     }

@@ -11,7 +11,7 @@ use results::explore::{Bug, BugSymptom};
 use results::{RunDirectory, Symptom};
 use serde_json::Value;
 
-use crate::explore::fingerprint_target;
+use crate::explore::target_name_for_bugs;
 
 /// Renames the faults in a state of format 1 or 2, and in `base`, the saved state from which that search started.
 pub(crate) fn migrate(state: &mut Value) -> Result<()> {
@@ -47,7 +47,7 @@ fn recompute_symptoms(bug: &mut Bug, run_path: &Path) {
     let run = RunDirectory::open(run_path).ok();
     let history = run.as_ref().and_then(|run| results::load_history(&run.history()).ok());
     let plan = run.as_ref().and_then(|run| read_plan(&run.plan()).ok());
-    let target_name = plan.map(|plan| fingerprint_target(&plan));
+    let target_name = plan.map(|plan| target_name_for_bugs(&plan));
     let saved = run.and_then(|run| results::load_findings(&run).ok()).unwrap_or_default();
     let mut anomalies = saved.into_iter().flat_map(|finding| finding.anomalies);
     let anomaly = anomalies.find(|anomaly| anomaly.because == bug.because).unwrap_or_else(|| {

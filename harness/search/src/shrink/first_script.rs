@@ -29,7 +29,7 @@ impl Shrinker<'_> {
         // Two kinds of workload cannot be scripted. A test template runs user programs, which cannot be copied and may
         // depend on each other. An HTTP workload must keep sending to detect an outage, but a script runs out.
         let entries = self.plan.suite.workloads.iter();
-        let mut specs = entries.map(|entry| entry.workload.without_command()); // Unwraps each to its own variant.
+        let mut specs = entries.map(|entry| entry.workload.without_check_command()); // Unwraps each to its own variant.
         if specs.any(|spec| matches!(spec, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }

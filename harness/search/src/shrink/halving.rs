@@ -36,7 +36,7 @@ impl Shrinker<'_> {
     }
 
     /// Returns the result of `halve_faults`, if it has at most half as many faults as another plan's `other_faults`.
-    pub(super) fn halved_if_better(&self, other_faults: &[PlannedFault]) -> Option<&Plan> {
+    pub(super) fn much_smaller_plan(&self, other_faults: &[PlannedFault]) -> Option<&Plan> {
         self.halved_plan.as_ref().filter(|plan| plan.faults.len() * 2 <= other_faults.len())
     }
 }

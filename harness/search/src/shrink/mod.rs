@@ -169,7 +169,7 @@ impl ShrinkOptions {
             harness_error: None,
         };
         if !self.was_replayed {
-            shrinker.measure(&shrinker.plan.clone(), 1);
+            shrinker.run_candidate(&shrinker.plan.clone(), 1);
         }
         let smallest = if has_scenario {
             shrinker.shrink_scenario(&history.faults(), &anomalies)
@@ -230,7 +230,7 @@ impl Shrinker<'_> {
         };
         let script = self.minimize_operations(&script);
         let script = self.minimize_faults(&script);
-        if let Some(plan) = self.halved_if_better(&script.faults) {
+        if let Some(plan) = self.much_smaller_plan(&script.faults) {
             return Some(plan.clone());
         }
         // A reliable script is short already, and with shorter idle periods its operations would race with its faults.

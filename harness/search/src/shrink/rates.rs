@@ -35,8 +35,8 @@ impl Shrinker<'_> {
     /// Like `run_candidate`, but also saves `plan` as the result if it reproduces the anomaly. It is not saved if an
     /// earlier stage of the search has found a much smaller plan, one with at most half as many faults.
     pub(super) fn reproduces_at_least(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
-        let is_reproduced = self.measure(plan, needed)?;
-        if is_reproduced && self.halved_if_better(&plan.faults).is_none() {
+        let is_reproduced = self.run_candidate(plan, needed)?;
+        if is_reproduced && self.much_smaller_plan(&plan.faults).is_none() {
             self.save(plan).map_err(|error| self.harness_error = Some(error)).ok()?;
         }
         Some(is_reproduced)
@@ -44,7 +44,7 @@ impl Shrinker<'_> {
 
     /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` after the deadline or an error.
     /// Adds `plan` to `tried`, with its *hits*: the number of runs that showed the anomaly.
-    pub(super) fn measure(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
+    pub(super) fn run_candidate(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
         if self.harness_error.is_some() || Instant::now() >= self.options.deadline {
             return None;
         }

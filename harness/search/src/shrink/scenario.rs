@@ -70,7 +70,8 @@ impl Shrinker<'_> {
     fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
             // `measure` runs one batch, and returns whether `needed` runs failed, or `None` on a timeout or an error.
-            let is_last = self.measure(plan, /* needed */ 1).is_none() || batch == BATCHES_MAX;
+            let is_last =
+                self.run_candidate(plan, /* needed */ 1).is_none() || batch == BATCHES_MAX;
             let ReproRate { reproduced, runs } = self.repro_rate(plan);
             if reproduced * 3 < runs.max(1) {
                 break;
@@ -86,7 +87,7 @@ impl Shrinker<'_> {
     fn reproduces_twice(&mut self, plan: &Plan) -> bool {
         let majority = self.options.runs_per_candidate / 2 + 1;
         is_valid(plan)
-            && self.measure(plan, majority) == Some(true)
+            && self.run_candidate(plan, majority) == Some(true)
             && self.reproduces(plan) == Some(true) // Runs the second batch, and saves the plan if it fails too.
     }
 }

@@ -64,7 +64,9 @@ fn report_history(
 ) -> Result<Verdict, Failure> {
     let directory = recorded.directory()?;
     // We can mask a secret only if we know its value. Refuse if the history holds one whose value we lack.
-    if let Some(name) = scanner.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
+    if let Some(name) =
+        scanner.unmaskable_secret_in(&directory.history()).map_err(Failure::usage)?
+    {
         bail_usage!(
             "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
              which leaves the reports as they are"

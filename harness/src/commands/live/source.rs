@@ -17,7 +17,7 @@ use workloads::{Protocol, WorkloadSpec};
 use crate::options::{compose, read_suite_text};
 
 /// The target name of schism's own key-value store.
-pub(super) const BUNDLED: &str = "schism";
+pub(super) const BUNDLED_TARGET: &str = "schism";
 /// Defaults for YAML keys that the suite may omit. The faults phase lasts a week, so it runs until the user quits.
 const DEFAULTS: [(&str, &str); 2] = [
     ("workloads", "[]"),
@@ -32,9 +32,9 @@ pub(super) fn is_target(source: &str) -> bool {
 /// the suite's variables, from `--set`.
 pub(super) fn load_suite(sources: &[String], values: &VariableValues) -> Result<Suite> {
     let mut suite = match sources {
-        [source] if source != BUNDLED && !is_target(source) => file_suite(source, values)?,
+        [source] if source != BUNDLED_TARGET && !is_target(source) => file_suite(source, values)?,
         _ if !values.is_empty() => bail!("--set needs a suite, not a target"),
-        [source] if source == BUNDLED => parse(source, include_str!("dynamo.yaml"))?,
+        [source] if source == BUNDLED_TARGET => parse(source, include_str!("dynamo.yaml"))?,
         [source] => target_suite(source)?,
         _ => combined_suite(sources)?,
     };
@@ -184,8 +184,9 @@ mod tests {
     #[test]
     fn every_target_and_embedded_suite_is_valid_with_separate_keyspaces() {
         let suites = STORE_SUITES.iter().chain(TARGET_SUITES).map(|it| it.name);
-        for source in
-            suites.chain(registry::ready_made_targets().iter().map(|it| it.name)).chain([BUNDLED])
+        for source in suites
+            .chain(registry::ready_made_targets().iter().map(|it| it.name))
+            .chain([BUNDLED_TARGET])
         {
             let mut suite = load_suite(&[source.to_owned()], &VariableValues::new()).unwrap();
             prefix_keyspaces(&mut suite).unwrap();

@@ -53,7 +53,7 @@ const SAVED_SUITE: &str = "suite.yaml";
 )]
 pub(crate) struct UpArguments {
     /// A target, suite or Compose file, or several targets to run together; default: five nodes of the bundled store
-    #[arg(value_name = "SOURCE", default_value = source::BUNDLED, hide_default_value = true)]
+    #[arg(value_name = "SOURCE", default_value = source::BUNDLED_TARGET, hide_default_value = true)]
     sources: Vec<String>,
     /// The program to run in the cluster's network, and its arguments; default: your shell
     #[arg(last = true)]

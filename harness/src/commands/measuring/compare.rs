@@ -114,7 +114,7 @@ fn report_comparison(
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
     let mut comparison = Comparison::from_directories(before, after).map_err(Failure::usage)?;
-    comparison.gaps.extend(interruption);
+    comparison.unknown_reasons.extend(interruption);
     let mut ruling = comparison.ruling(waivers);
     ruling.not_checked.append(&mut scope.not_checked);
     // `ruling` (the verdict with its reasons) already lists the waived gaps, which must not be printed twice.

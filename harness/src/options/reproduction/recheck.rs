@@ -105,7 +105,7 @@ impl RecordedRun {
         let findings = findings.unwrap_or_default();
         match self.kind {
             // This restores the violation if an earlier release has overwritten it.
-            RecordedRunKind::CrashState(_) => crash_state::findings(&self.path, findings),
+            RecordedRunKind::CrashState(_) => crash_state::restore_findings(&self.path, findings),
             RecordedRunKind::Plan | RecordedRunKind::Recording => findings,
         }
     }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
 use batch::executor::{Cancelled, read_results, signal_count};
-use batch::runs::{BatchRecorder, InvocationEnd, ensure_unused};
+use batch::runs::{BatchRecorder, InvocationEnd, ensure_no_results_named};
 use checker::{Finding, Verdict};
 use jiff::Timestamp;
 use results::RunDirectory;
@@ -72,7 +72,7 @@ impl Reporter {
             fs::create_dir_all(dir).with_context(message).map_err(Failure::usage)
         };
         if let Some(results) = self.recorder.results_dir() {
-            ensure_unused(results, &self.command).map_err(Failure::usage)?;
+            ensure_no_results_named(results, &self.command).map_err(Failure::usage)?;
             let dir = results.join(&self.command);
             return create(&dir).map(|()| dir);
         }

@@ -1,6 +1,6 @@
 //! Builds the cluster on which `schism sweep dynamo` compares quorum sizes. N is the number of replicas per key.
 //! The *subject* is the database to measure: a built-in target, or a user's suite file. We start from its suite, and
-//! apply the command's options, which `DynamoTable` holds.
+//! apply the command's options, which `DynamoOptions` holds.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use plan::impairment::Impairment;
 use plan::registry;
 use plan::suite::variables::VariableValues;
 use plan::suite::{Suite, spread_replicas};
-use plan::targets::{Capability, Description, ReadyMadeTarget, TargetSpec};
+use plan::targets::{BuiltInTarget, Capability, Description, TargetSpec};
 use results::sweep::dynamo::Datacentre;
 
-use super::{DynamoTable, SweepSubject};
+use super::{DynamoOptions, SweepSubject};
 
 const DEFAULT_REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;
@@ -32,7 +32,7 @@ pub(super) struct SweepCluster {
     pub(super) replicas: Vec<u8>,
 }
 
-impl DynamoTable {
+impl DynamoOptions {
     /// Builds the cluster from the subject's suite, whose variables are set to `values`.
     pub(super) fn cluster(
         &self,
@@ -139,7 +139,7 @@ impl DynamoTable {
 fn set_replicas(suite: &mut Suite, requested: Option<usize>) -> Result<usize> {
     let spec = suite.cluster.target_overrides();
     let base =
-        spec.like.as_deref().and_then(registry::find_ready_made).map(ReadyMadeTarget::description);
+        spec.like.as_deref().and_then(registry::find_ready_made).map(BuiltInTarget::description);
     let templates = serde_json::to_string(&spec.merged_over(base.unwrap_or_default()))?;
     let usage = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
     if requested.is_some() && usage.is_match(&templates) {

@@ -46,7 +46,7 @@ const FAULT_DURATION_MAX: Duration = Duration::from_mins(5);
 /// The options that choose the quorum settings to compare, the network and the faults.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Experiment (lists are separated by commas)")]
-pub struct DynamoTable {
+pub struct DynamoOptions {
     /// Replicas of each key, 2 to 5 [default: the suite's, else 3]
     #[arg(short, long, value_parser = value_parser!(u8).range(2..=5))]
     n: Option<u8>,
@@ -104,14 +104,14 @@ pub struct DynamoTable {
 /// The options, together with the database under test (`subject`). `quorum_control` says where its R and W are set: in
 /// keyspaces, in requests or in suite variables. `quorums` says which values they can have.
 struct Experiments<'a> {
-    options: &'a DynamoTable,
+    options: &'a DynamoOptions,
     subject: &'a SweepSubject,
     cluster: SweepCluster,
     quorum_control: QuorumControl,
     quorums: Quorums,
 }
 
-impl DynamoTable {
+impl DynamoOptions {
     /// Returns the description of the experiments for the report, and the suites to run.
     pub fn plan_experiments(&self, subject: &SweepSubject) -> Result<(Setup, Grid)> {
         let (quorum_control, quorums) =
@@ -136,7 +136,7 @@ impl Experiments<'_> {
     }
 
     fn validate(&self) -> Result<()> {
-        let DynamoTable { r, w, fault, quorum, .. } = self.options;
+        let DynamoOptions { r, w, fault, quorum, .. } = self.options;
         let n = self.cluster.n();
         for (name, levels) in [("--r", r), ("--w", w)] {
             for level in self.selected_levels(levels) {

@@ -266,7 +266,7 @@ impl Experiments<'_> {
             options["keys"] = json!(keyspace.rate.max(24));
             options["ops-per-key"] = json!(if setup.nodes > setup.n { 8 } else { 24 });
             let mut existing =
-                self.cluster.suite.workloads.iter().map(|it| it.workload.without_command());
+                self.cluster.suite.workloads.iter().map(|it| it.workload.without_check_command());
             let register = existing.find(|it| matches!(it, WorkloadSpec::Register(_)));
             if let Some(WorkloadSpec::Register(existing)) = register {
                 options["conflicts"] = json!(existing.conflicts);

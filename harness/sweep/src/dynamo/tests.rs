@@ -38,8 +38,8 @@ fn guaranteed(setup: &Setup, grid: &Grid) -> String {
 }
 
 fn grid_of(subject: &SweepSubject, options: &str) -> Result<(Setup, Grid)> {
-    let command = DynamoTable::augment_args(clap::Command::new("dynamo").no_binary_name(true));
-    DynamoTable::from_arg_matches(&command.try_get_matches_from(options.split_whitespace())?)?
+    let command = DynamoOptions::augment_args(clap::Command::new("dynamo").no_binary_name(true));
+    DynamoOptions::from_arg_matches(&command.try_get_matches_from(options.split_whitespace())?)?
         .plan_experiments(subject)
 }
 

@@ -1,5 +1,5 @@
 //! Selects the client and login for a target that YAML describes, and embeds the Python clients of the built-in targets
-//! (`ReadyMadeTarget`). A *role* is a named group of nodes. A `LoginDriver` is a client protocol with its credentials.
+//! (`BuiltInTarget`). A *role* is a named group of nodes. A `LoginDriver` is a client protocol with its credentials.
 //!
 //! If a template uses the variable `{{clients}}`, the Python files are written into each node's directory. So commands
 //! find them on remote hosts too, and the run directory records which client was used.
@@ -16,7 +16,7 @@ use regex_lite::{Captures, Regex};
 use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Protocol};
 
-use super::{ReadyMadeTarget, YamlTarget};
+use super::{BuiltInTarget, YamlTarget};
 
 /// The placeholder for a target without a client. That suffices for `schism up`, where users bring their own.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
@@ -41,17 +41,17 @@ fn python_script_succeeds(script: &str) -> bool {
 }
 
 /// Whether `built_in` uses `{{clients}}` outside its `client` key. The `Debug` text is searched to cover all templates.
-pub(super) fn uses_python_clients(built_in: &ReadyMadeTarget) -> bool {
+pub(super) fn uses_python_clients(built_in: &BuiltInTarget) -> bool {
     CLIENTS_VARIABLE
         .is_match(&format!("{:?}", Description { client: None, ..built_in.description() }))
 }
 
 /// Returns the shell-quoted pip package that the target's client needs, or `None` if it is installed.
-pub fn missing_python_package(built_in: &ReadyMadeTarget) -> Option<&'static str> {
+pub fn missing_python_package(built_in: &BuiltInTarget) -> Option<&'static str> {
     missing_package(built_in, /* needs_rsa */ built_in.name == "mysql")
 }
 
-fn missing_package(built_in: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static str> {
+fn missing_package(built_in: &BuiltInTarget, needs_rsa: bool) -> Option<&'static str> {
     let package = built_in.python_package?;
     let module = package.trim_end_matches("-driver"); // `cassandra-driver` is imported as `cassandra`.
     let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");
@@ -90,7 +90,7 @@ impl YamlTarget {
 
     /// Whether the server is MariaDB, judged by its image or program. Debian's `mysqld` is a link to `mariadbd`.
     fn runs_mariadb(&self) -> bool {
-        self.role_descriptions.iter().chain([&self.description]).any(|description| {
+        self.resolved_role_descriptions.iter().chain([&self.description]).any(|description| {
             let path = description.program.as_ref().and_then(|name| find_program(name.as_ref()));
             let path = path.and_then(|path| path.canonicalize().ok());
             let name = description.image.clone().or(path.map(|path| path.display().to_string()));
@@ -118,7 +118,7 @@ impl YamlTarget {
 
     /// Returns the client protocol for `node`. A role that runs a built-in target (its *base*) has its own protocol.
     pub(super) fn protocol_of(&self, node: &str) -> &Protocol {
-        let role_client = self.description_of(node).client.as_ref();
+        let role_client = self.settings_of_node(node).client.as_ref();
         role_client.filter(|_| self.role_base(node).is_some()).unwrap_or(&self.client)
     }
 

@@ -29,7 +29,7 @@ impl YamlTarget {
         let mut role_values = Vec::new();
         for (index, role) in roles.iter().enumerate() {
             let prefix = role.name.to_ascii_uppercase().replace('-', "_");
-            let mut templates = self.role_descriptions[index].connection.clone();
+            let mut templates = self.resolved_role_descriptions[index].connection.clone();
             // A role that runs a built-in target (named by its key `like`) also exports its nodes' addresses.
             // `prefix` goes in the middle of that name, so it may begin with a digit. The `_` lets the check allow it.
             if role.like.is_some() && is_env_name(&format!("_{prefix}")) {

@@ -14,7 +14,10 @@ const JOINING_NODE_YAML: &str = include_str!("built-in/schism.yaml");
 
 impl YamlTarget {
     /// Builds the target for joining nodes. They run `program`, unless the user's `overrides` name another binary.
-    pub fn joining(overrides: &Description, program: &str) -> ValidationResult<YamlTarget> {
+    pub fn for_joining_nodes(
+        overrides: &Description,
+        program: &str,
+    ) -> ValidationResult<YamlTarget> {
         // `like` names the built-in target whose settings are inherited.
         if overrides.like.as_deref().is_some_and(|like| like != BUNDLED_STORE_NAME) {
             let why =
@@ -56,7 +59,7 @@ impl YamlTarget {
             compose: None,
             base: None,
             description: overrides.merged_over(defaults),
-            role_descriptions: Vec::new(),
+            resolved_role_descriptions: Vec::new(),
             role_bases: Vec::new(),
         };
         // Render the templates once with example values, to report their errors now.
@@ -79,8 +82,8 @@ mod tests {
     #[test]
     fn a_node_joins_by_the_bundled_program_unless_another_is_named() {
         let program = |yaml: &str| {
-            let target =
-                YamlTarget::joining(&description(yaml), "/bin/schism").expect("no mistake");
+            let target = YamlTarget::for_joining_nodes(&description(yaml), "/bin/schism")
+                .expect("no mistake");
             target.description.program
         };
         assert_eq!(program("{ like: schism }").as_deref(), Some("/bin/schism"));
@@ -95,7 +98,8 @@ mod tests {
             ("{ port: 7000 }", "port"),
             ("{ start: ['{{ipp}}'] }", "start"),
         ] {
-            let refused = YamlTarget::joining(&description(yaml), "schism").expect_err("a mistake");
+            let refused =
+                YamlTarget::for_joining_nodes(&description(yaml), "schism").expect_err("a mistake");
             assert_eq!(refused.path, yaml_path!["target", field], "{refused}");
         }
     }

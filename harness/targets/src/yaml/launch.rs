@@ -16,7 +16,7 @@ impl YamlTarget {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
         // A *ready-made* role runs a built-in target such as etcd as a separate cluster, so count only this node's own.
         let member_count = variables.clone().scoped_to_own_cluster(&groups).members.len();
-        let configured_replicas = self.description_of(&variables.node).replicas;
+        let configured_replicas = self.settings_of_node(&variables.node).replicas;
         let replicas = configured_replicas.map_or(member_count, |count| count.min(member_count));
         // `connection` has the variables for reaching the ready-made roles. A failure to render them is ignored below,
         // because `validate_templates` has already reported it.
@@ -44,7 +44,7 @@ impl YamlTarget {
         variables: TemplateVariables,
         program: Option<&str>,
     ) -> ValidationResult<Launch> {
-        let description = self.description_of(&variables.node);
+        let description = self.settings_of_node(&variables.node);
         let templates = self.templates(variables);
         let Some(program) = program else { return render(&templates, description) };
         let launch = render(&templates.with_variables(context! { program }), description)?;

@@ -16,12 +16,15 @@ use super::{TemplateVariables, Templates, YamlTarget};
 
 impl YamlTarget {
     fn commands(&self, node: &NodeContext) -> Result<&MembershipCommands> {
-        self.description_of(&node.name).membership.as_ref().context("its role has no `membership`")
+        self.settings_of_node(&node.name)
+            .membership
+            .as_ref()
+            .context("its role has no `membership`")
     }
 
     pub(super) fn validate_membership(&self, node: &str) -> ValidationResult {
         let Some(MembershipCommands { list, add, remove, leave, min_members }) =
-            &self.description_of(node).membership
+            &self.settings_of_node(node).membership
         else {
             return Ok(());
         };

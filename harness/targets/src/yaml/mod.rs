@@ -27,8 +27,8 @@ use plan::targets::membership::MembershipApi;
 pub(crate) use plan::targets::templates::Templates;
 pub use plan::targets::templates::{Addresses, TemplateNode, TemplateVariables};
 use plan::targets::{
-    Capability, Check, ClientEnvironment, Description, Launch, Leader, NodeContext, NodeKind,
-    ReadyMadeTarget, Repairer, ReplicaState, Replicas, SetupScope, Target, TargetInfo,
+    BuiltInTarget, Capability, Check, ClientEnvironment, Description, Launch, Leader, NodeContext,
+    NodeKind, Repairer, ReplicaState, Replicas, SetupScope, Target, TargetInfo,
 };
 use tokio::net::TcpStream;
 use workloads::{Driver, Leadership, Protocol};
@@ -42,19 +42,19 @@ pub struct YamlTarget {
     client: Protocol,
     /// The Compose file, if any. The client's `login` settings may refer to its services.
     compose: Option<compose::Compose>,
-    base: Option<ReadyMadeTarget>,
+    base: Option<BuiltInTarget>,
     description: Description,
     /// The complete description of each role.
-    role_descriptions: Vec<Description>,
+    resolved_role_descriptions: Vec<Description>,
     /// The target that each role names in `like`.
-    role_bases: Vec<Option<ReadyMadeTarget>>,
+    role_bases: Vec<Option<BuiltInTarget>>,
 }
 
 impl YamlTarget {
     /// Merges the user's `overrides` over the built-in target `base`, and resolves the roles.
     pub(super) fn new(
         overrides: &Description,
-        base: Option<&ReadyMadeTarget>,
+        base: Option<&BuiltInTarget>,
     ) -> ValidationResult<YamlTarget> {
         // Checked before all other validation, because each role gets a copy of the description, which costs memory.
         if overrides.roles.len() > NODES_MAX {
@@ -63,7 +63,7 @@ impl YamlTarget {
         }
         let name = overrides.like.as_ref().or(server_name(overrides));
         let mut description =
-            overrides.merged_over(base.map_or_default(ReadyMadeTarget::description));
+            overrides.merged_over(base.map_or_default(BuiltInTarget::description));
         let invalid = |message| Err(ValidationError::new("cluster.target", message));
         if !description.has_command() && description.roles.is_empty() {
             return invalid(
@@ -91,13 +91,21 @@ impl YamlTarget {
                 role.nodes.push(role.name.clone());
             }
         }
-        let role_descriptions = ready_made::describe_roles(&description, &role_bases);
+        let role_descriptions = ready_made::complete_role_descriptions(&description, &role_bases);
         let tested_role = description.roles.iter().position(|role| role.kind() == NodeKind::Tested);
         // Prefer a name made of the roles' bases, then the base or program, then the first tested role's program.
         let name = name.or(tested_role.and_then(|index| server_name(&role_descriptions[index])));
         let name = ready_made::cluster_name(&description).or(name.cloned()).unwrap_or_default();
         let (compose, base) = (overrides.compose.clone(), base.copied());
-        Ok(YamlTarget { name, client, compose, base, description, role_descriptions, role_bases })
+        Ok(YamlTarget {
+            name,
+            client,
+            compose,
+            base,
+            description,
+            resolved_role_descriptions: role_descriptions,
+            role_bases,
+        })
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
@@ -134,7 +142,7 @@ impl YamlTarget {
 
     async fn check_ready(&self, node: &NodeContext) -> Result<()> {
         let failed = || format!("failed to connect to {}", node.address);
-        let description = self.description_of(&node.name);
+        let description = self.settings_of_node(&node.name);
         match &description.ready {
             None if !node.group().receives_faults() && description.port.is_none() => Ok(()),
             None if !has_client(node) => {
@@ -242,7 +250,7 @@ impl Target for YamlTarget {
 
     async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
         // A command gets a longer timeout, because starting a process is slower than a request.
-        let (timeout, key) = match self.description_of(&node.name).ready {
+        let (timeout, key) = match self.settings_of_node(&node.name).ready {
             Some(Check::Command(_)) => (node.timeouts.command(), "command"),
             _ => (node.timeouts.connect.unwrap_or(timeout), "connect"),
         };
@@ -292,20 +300,20 @@ impl Leader for YamlTarget {
     async fn leadership(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership> {
         let role = if !has_client(node) {
             None
-        } else if self.description_of(&node.name).promote.is_empty() {
+        } else if self.settings_of_node(&node.name).promote.is_empty() {
             self.client_of(node).leadership(node.address, timeout).await?
         } else {
             self.client_of(node).failover_leadership(node.address, timeout).await?
         };
         let role = role.unwrap_or_default();
-        let Some(check) = &self.description_of(&node.name).leader else { return Ok(role) };
+        let Some(check) = &self.settings_of_node(&node.name).leader else { return Ok(role) };
         let timeout = timeout.max(node.timeouts.command());
         let leads = tokio::time::timeout(timeout, self.run_check(node, "leader", check)).await?;
         Ok(Leadership { leads: leads.is_ok(), ..role })
     }
 
     async fn promote(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
-        let promote = &self.description_of(&node.name).promote;
+        let promote = &self.settings_of_node(&node.name).promote;
         let command = self.templates(node.into()).render_command("promote", promote)?;
         node.run(&command, timeout).await
     }

@@ -11,17 +11,17 @@ use plan::suite::{ValidationError, ValidationResult, yaml_path};
 use plan::targets::{Description, MarkSource, NodeKind, NodeRole};
 use workloads::Protocol;
 
-use super::{ReadyMadeTarget, YamlTarget};
+use super::{BuiltInTarget, YamlTarget};
 
 /// Returns the target that each role names in `like`.
-pub(super) fn find_bases(target: &Description) -> ValidationResult<Vec<Option<ReadyMadeTarget>>> {
+pub(super) fn find_bases(target: &Description) -> ValidationResult<Vec<Option<BuiltInTarget>>> {
     let roles = target.roles.iter().enumerate();
     roles
         .map(|(index, role)| find_base(role).map_err(|why| role_error(index, "like", why)))
         .collect()
 }
 
-fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
+fn find_base(role: &NodeRole) -> Result<Option<BuiltInTarget>, String> {
     let Some(name) = &role.like else { return Ok(None) };
     let base = find_role_base(name)?;
     if role.kind() == NodeKind::Job {
@@ -35,8 +35,8 @@ fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
 }
 
 /// Returns the built-in target `name`, or the reason why it cannot be the base of a role.
-pub fn find_role_base(name: &str) -> Result<ReadyMadeTarget, String> {
-    let has_no_roles = |target: &&ReadyMadeTarget| target.description().roles.is_empty();
+pub fn find_role_base(name: &str) -> Result<BuiltInTarget, String> {
+    let has_no_roles = |target: &&BuiltInTarget| target.description().roles.is_empty();
     let why = match registry::find_ready_made(name) {
         Some(base) if has_no_roles(&base) => return Ok(*base),
         Some(_) => format!("{name} has roles of its own"),
@@ -62,7 +62,7 @@ fn role_error(role: usize, key: &str, message: impl Into<String>) -> ValidationE
 /// faults and does not set `clients`.
 pub(super) fn select_client_role(
     target: &mut Description,
-    bases: &[Option<ReadyMadeTarget>],
+    bases: &[Option<BuiltInTarget>],
 ) -> ValidationResult {
     let roles = &target.roles;
     // A role without a base can serve clients only if the suite names a client, or the role sets `clients: true`.
@@ -108,11 +108,11 @@ pub(super) fn select_client_role(
 }
 
 /// Returns each role's description (its YAML settings), merged over its base, or over `target` if it has none.
-pub(super) fn describe_roles(
+pub(super) fn complete_role_descriptions(
     target: &Description,
-    bases: &[Option<ReadyMadeTarget>],
+    bases: &[Option<BuiltInTarget>],
 ) -> Vec<Description> {
-    let describe = |(role, base): (&NodeRole, &Option<ReadyMadeTarget>)| match base {
+    let describe = |(role, base): (&NodeRole, &Option<BuiltInTarget>)| match base {
         Some(base) => {
             role.merged_over(&Description { private_tmp: target.private_tmp, ..base.description() })
         }
@@ -130,12 +130,12 @@ pub(super) fn cluster_name(target: &Description) -> Option<String> {
 
 impl YamlTarget {
     /// Returns the target that the role of `node` names in `like`.
-    pub(super) fn role_base(&self, node: &str) -> Option<ReadyMadeTarget> {
+    pub(super) fn role_base(&self, node: &str) -> Option<BuiltInTarget> {
         self.role_bases[self.role_index(node)?]
     }
 
     pub(super) fn ready_made_roles(&self) -> impl Iterator<Item = (&NodeRole, &Description)> {
-        let roles = self.description.roles.iter().zip(&self.role_descriptions);
+        let roles = self.description.roles.iter().zip(&self.resolved_role_descriptions);
         roles.filter(|(role, _)| role.like.is_some())
     }
 

@@ -31,7 +31,7 @@ impl YamlTarget {
                 // With `like: postgres`, for example, a role runs that built-in target. Such a role is *ready-made*.
                 ready_made: role.and_then(|role| role.like.as_ref()).map(|_| ReadyMadeRole {
                     // Here "role" has another meaning: whether a node is a primary or a replica.
-                    can_query_role: description
+                    can_query_leadership: description
                         .client
                         .as_ref()
                         .is_some_and(Protocol::can_query_role),
@@ -47,13 +47,14 @@ impl YamlTarget {
     }
 
     /// Returns the settings of `node`: those of its role, or else of the target.
-    pub(super) fn description_of(&self, node: &str) -> &Description {
-        self.role_index(node).map_or(&self.description, |index| &self.role_descriptions[index])
+    pub(super) fn settings_of_node(&self, node: &str) -> &Description {
+        self.role_index(node)
+            .map_or(&self.description, |index| &self.resolved_role_descriptions[index])
     }
 
     /// Returns the settings of each role. A target without roles has one entry: its own settings.
     pub(super) fn node_descriptions(&self) -> &[Description] {
-        let roles = &self.role_descriptions[..];
+        let roles = &self.resolved_role_descriptions[..];
         if roles.is_empty() { std::slice::from_ref(&self.description) } else { roles }
     }
 
@@ -65,11 +66,13 @@ impl YamlTarget {
     }
 
     pub(super) fn port_of(&self, node: &str) -> u16 {
-        self.description_of(node).port.unwrap_or(DEFAULT_PORT)
+        self.settings_of_node(node).port.unwrap_or(DEFAULT_PORT)
     }
 
     pub(super) fn validate_roles(&self) -> ValidationResult {
-        if let Some(index) = self.role_descriptions.iter().position(|role| !role.has_command()) {
+        if let Some(index) =
+            self.resolved_role_descriptions.iter().position(|role| !role.has_command())
+        {
             let message = "needs `start`, because the target has none";
             return Err(ValidationError::at(yaml_path!["target", "roles", index], message));
         }

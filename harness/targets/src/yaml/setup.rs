@@ -59,7 +59,7 @@ impl YamlTarget {
                 self.run_setup(&base.description().setup, suite, nodes).await?;
                 self.prepare_for_clients(suite, nodes).await?;
             }
-            self.run_setup(&self.role_descriptions[index].setup, suite, nodes).await
+            self.run_setup(&self.resolved_role_descriptions[index].setup, suite, nodes).await
         };
         set_up.await.with_context(|| {
             format!("`setup` of the role `{}` failed", self.description.roles[index].name)
@@ -76,7 +76,7 @@ impl YamlTarget {
         let Some(node) = nodes.first().filter(|_| !setup.is_empty()) else { return Ok(()) };
         let command = self.templates(node.into()).render_command("setup", setup)?;
         let lacks_ready_check = nodes.iter().any(|node| {
-            self.description_of(&node.name).ready.is_none()
+            self.settings_of_node(&node.name).ready.is_none()
                 && (matches!(self.protocol_of(&node.name), Protocol::Command(_))
                     || !has_client(node))
         });

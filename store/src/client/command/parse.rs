@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::connection::{self, ConnectionCommand};
 use super::options::{Allowed, Options};
 use super::refused::shown;
-use super::{ChangeOfMembers, Command, Keys, Refused, RepairScope, key, table};
+use super::{ClusterChangeCommand, Command, Keys, Refused, RepairScope, key, table};
 
 /// A parsed request.
 #[derive(Clone, Debug, PartialEq)]
@@ -119,30 +119,32 @@ fn kv_put(key: &Bytes, value: Option<&Bytes>, options: &[Bytes]) -> Result<Comma
     Ok(Command::KvPut { key: key.clone(), value: value.cloned(), context, r, w })
 }
 
-fn change(arguments: &[Bytes]) -> Result<ChangeOfMembers, Refused> {
+fn change(arguments: &[Bytes]) -> Result<ClusterChangeCommand, Refused> {
     let (what, rest) = arguments.split_first().ok_or(Refused::Syntax)?;
     match (what.to_ascii_uppercase().as_slice(), rest) {
-        (b"LEAVE", [node]) => Ok(ChangeOfMembers::Leave(text(node))),
+        (b"LEAVE", [node]) => Ok(ClusterChangeCommand::Leave(text(node))),
         (b"REMOVE", [node]) => {
-            Ok(ChangeOfMembers::Remove { node: text(node), accepts_loss: false })
+            Ok(ClusterChangeCommand::Remove { node: text(node), accepts_loss: false })
         }
         (b"REMOVE", [node, option]) if option.eq_ignore_ascii_case(b"ACCEPT-LOSS") => {
-            Ok(ChangeOfMembers::Remove { node: text(node), accepts_loss: true })
+            Ok(ClusterChangeCommand::Remove { node: text(node), accepts_loss: true })
         }
         (b"WEIGHT", [node, weight]) => {
             let weight = text(weight).parse().map_err(|_| Refused::NotAnInteger)?;
-            Ok(ChangeOfMembers::Weight(text(node), weight))
+            Ok(ClusterChangeCommand::Weight(text(node), weight))
         }
-        (b"CANCEL", []) => Ok(ChangeOfMembers::Cancel),
-        (b"ADD-KEYSPACE", [name, yaml]) => Ok(ChangeOfMembers::AddKeyspace(text(name), text(yaml))),
+        (b"CANCEL", []) => Ok(ClusterChangeCommand::Cancel),
+        (b"ADD-KEYSPACE", [name, yaml]) => {
+            Ok(ClusterChangeCommand::AddKeyspace(text(name), text(yaml)))
+        }
         (b"ALTER-KEYSPACE", [name, yaml]) => {
-            Ok(ChangeOfMembers::AlterKeyspace(text(name), text(yaml)))
+            Ok(ClusterChangeCommand::AlterKeyspace(text(name), text(yaml)))
         }
         (b"DROP-KEYSPACE", [name]) => {
-            Ok(ChangeOfMembers::DropKeyspace { name: text(name), accepts_loss: false })
+            Ok(ClusterChangeCommand::DropKeyspace { name: text(name), accepts_loss: false })
         }
         (b"DROP-KEYSPACE", [name, option]) if option.eq_ignore_ascii_case(b"ACCEPT-LOSS") => {
-            Ok(ChangeOfMembers::DropKeyspace { name: text(name), accepts_loss: true })
+            Ok(ClusterChangeCommand::DropKeyspace { name: text(name), accepts_loss: true })
         }
         (
             b"LEAVE" | b"REMOVE" | b"WEIGHT" | b"CANCEL" | b"ADD-KEYSPACE" | b"ALTER-KEYSPACE"

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::status::Survey;
 use super::{ChangeError, Maps, TICK, set_addresses};
-use crate::client::command::ChangeOfMembers;
+use crate::client::command::ClusterChangeCommand;
 use crate::cluster::map::{ClusterMap, Refusal, Wish};
 use crate::cluster::ring::NodeId;
 use crate::cluster::topology::name;
@@ -25,7 +25,7 @@ impl Maps {
     /// Executes the command `KV.CHANGE`. Returns when its first step is decided.
     pub(in crate::node) async fn carry_out(
         self: &Arc<Self>,
-        command: ChangeOfMembers,
+        command: ClusterChangeCommand,
     ) -> Result<ClusterMap, ChangeError> {
         for _ in 0..RETRIES {
             match self.attempt(&command).await {
@@ -38,28 +38,33 @@ impl Maps {
 
     async fn attempt(
         self: &Arc<Self>,
-        command: &ChangeOfMembers,
+        command: &ClusterChangeCommand,
     ) -> Result<ClusterMap, ChangeError> {
         let name =
             |node: &str| NodeId::new(node).map_err(|it| ChangeError::Invalid(it.to_string()));
         let wish = match command {
-            ChangeOfMembers::Cancel => return self.cancel().await,
-            ChangeOfMembers::Leave(node) => Wish::Leave(name(node)?),
-            ChangeOfMembers::Remove { node, .. } => Wish::Remove(name(node)?),
-            ChangeOfMembers::Weight(_, weight) if *weight > WEIGHT_MAX => {
+            ClusterChangeCommand::Cancel => return self.cancel().await,
+            ClusterChangeCommand::Leave(node) => Wish::Leave(name(node)?),
+            ClusterChangeCommand::Remove { node, .. } => Wish::Remove(name(node)?),
+            ClusterChangeCommand::Weight(_, weight) if *weight > WEIGHT_MAX => {
                 return Err(ChangeError::Invalid(format!("a weight is at most {WEIGHT_MAX}")));
             }
-            ChangeOfMembers::Weight(node, weight) => Wish::Reweigh(name(node)?, *weight),
-            ChangeOfMembers::AddKeyspace(name, settings) => self.add_keyspace(name, settings)?,
-            ChangeOfMembers::AlterKeyspace(name, settings) => {
+            ClusterChangeCommand::Weight(node, weight) => Wish::Reweigh(name(node)?, *weight),
+            ClusterChangeCommand::AddKeyspace(name, settings) => {
+                self.add_keyspace(name, settings)?
+            }
+            ClusterChangeCommand::AlterKeyspace(name, settings) => {
                 return self.alter_keyspace(name, settings).await;
             }
-            ChangeOfMembers::DropKeyspace { name, accepts_loss } => {
+            ClusterChangeCommand::DropKeyspace { name, accepts_loss } => {
                 self.drop_keyspace(name, *accepts_loss)?
             }
         };
-        self.change(wish, matches!(command, ChangeOfMembers::Remove { accepts_loss: true, .. }))
-            .await
+        self.change(
+            wish,
+            matches!(command, ClusterChangeCommand::Remove { accepts_loss: true, .. }),
+        )
+        .await
     }
 
     /// Begins the change that fulfils `wish`.

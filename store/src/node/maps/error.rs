@@ -1,7 +1,7 @@
 //! Why a change did not begin. Each message names the way out.
 
 use super::ballots::DECISION;
-use crate::client::command::ChangeOfMembers;
+use crate::client::command::ClusterChangeCommand;
 use crate::cluster::map::Refusal;
 use crate::cluster::ring::NodeId;
 
@@ -45,7 +45,7 @@ pub(in crate::node) enum ChangeError {
     Overtaken,
     #[error(
         "{} within {} s: more than half of the members must agree",
-        ChangeOfMembers::UNDECIDED,
+        ClusterChangeCommand::UNDECIDED,
         DECISION.as_secs()
     )]
     Undecided,

@@ -21,7 +21,7 @@ use results::bench::{Check, Gate, GateMetric, Step};
 use self::tolerance::Metric;
 pub use self::tolerance::{ROUNDS_MAX, Tolerance};
 use super::figure::GeneratorDelay;
-use super::{ALPHA, BenchRound, Ratio, conditions};
+use super::{BenchRound, Ratio, SIGNIFICANCE_LEVEL, conditions};
 use crate::runner::BenchChecks;
 
 /// The rounds of the baseline and of the candidate.
@@ -53,7 +53,7 @@ impl GateRounds<'_> {
             && !conditions::are_incomparable(&findings.ruling(waivers).undecided);
         let metric_tolerances = self.metric_tolerances(tolerances);
         // Bonferroni correction: all metrics together have the probability `ALPHA` of a wrong conclusion.
-        let confidence = 1.0 - ALPHA / metric_tolerances.len() as f64;
+        let confidence = 1.0 - SIGNIFICANCE_LEVEL / metric_tolerances.len() as f64;
         let measure = |tolerance| self.measure(tolerance, confidence, GeneratorDelay::Included);
         let mut metrics = metric_tolerances.iter().copied().map(measure).collect_vec();
         if is_compared {

@@ -16,7 +16,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::hosts::protocol::{FromAgent, NodeCall, ProcessStatus};
-use crate::instance::{Instance, LOG};
+use crate::instance::{Instance, LOG_FILE};
 use crate::sync_watch::FsyncWatch;
 use crate::tasks::block_on;
 use crate::{clocks, tasks};
@@ -44,7 +44,7 @@ pub(super) fn spawn(
     calls: UnboundedReceiver<(u64, NodeCall)>,
     outbox: Sender<FromAgent>,
 ) -> Result<JoinHandle<()>> {
-    let log = OpenOptions::new().read(true).append(true).create(true).open(node_dir.join(LOG));
+    let log = OpenOptions::new().read(true).append(true).create(true).open(node_dir.join(LOG_FILE));
     let log = log.with_context(|| format!("failed to create the log in {}", node_dir.display()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (node_directory, unsent) = (node_dir.to_owned(), Vec::new());

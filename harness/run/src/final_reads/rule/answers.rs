@@ -25,7 +25,7 @@ pub(super) struct RoundAnswers<'a> {
     pub(super) silent_nodes: BTreeMap<String, String>,
     pub(super) missing_answers: Vec<MissingAnswer>,
     /// Whether a node that must answer is silent. It may still be starting, so it is worth waiting for.
-    pub(super) awaits_recovery: bool,
+    pub(super) lacks_required_node: bool,
     /// The largest number of nodes that answered the same read.
     pub(super) most_answers: usize,
     /// Whether a client has declined a local read as unsupported.
@@ -147,7 +147,7 @@ impl<'a> RoundAnswers<'a> {
             ended: operations.iter().filter_map(|read| read.ended()).max().unwrap_or(round.began),
             silent_nodes: silent_errors.map(|answer| (answer.node, answer.error)).collect(),
             missing_answers: missing_answers.into_iter().map(MissingAnswer::from_read).collect(),
-            awaits_recovery,
+            lacks_required_node: awaits_recovery,
             most_answers,
             has_unsupported_error: operations.iter().any(|read| has_error(*read, NOT_SUPPORTED)),
             has_not_replica_error: operations.iter().any(|read| has_error(*read, NOT_A_REPLICA)),
@@ -189,7 +189,7 @@ impl<'a> RoundAnswers<'a> {
             key: self.round.note.keyspace.clone(),
             error: NO_REPLY.to_owned(),
         }));
-        self.awaits_recovery = !self.missing_answers.is_empty();
+        self.lacks_required_node = !self.missing_answers.is_empty();
     }
 }
 
@@ -200,8 +200,8 @@ impl<'a> RequiredAnswers<'a> {
         workload: &CheckedWorkload,
         kind: RoundKind,
     ) -> RequiredAnswers<'a> {
-        let is_awaited =
-            workload.has_obligations(kind) || workload.checkers_awaiting(kind).next().is_some();
+        let is_awaited = workload.has_obligations(kind)
+            || workload.checkers_awaiting_data(kind).next().is_some();
         let replaces_local_reads =
             kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(workload.keyspace());
         let has_transactions = matches!(kind, RoundKind::Comparison | RoundKind::Transactions);

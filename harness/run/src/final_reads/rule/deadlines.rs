@@ -30,7 +30,7 @@ pub(super) struct Deadlines {
     /// How long nodes may take to become available again.
     recovery: u64,
     /// How long a read may go unanswered. This limit is independent of the deadlines for missing data.
-    pub(super) silence_timeout: u64,
+    pub(super) unanswered_read_timeout: u64,
     /// When the suite's `background-work`, such as compaction, is over. A stage goes on until then, even if it passes.
     pub(super) background_end: u64,
 }
@@ -62,7 +62,7 @@ impl Deadlines {
             quiesce,
             redelivery: quiesce + begin_entry.backoff_ms * NANOS_PER_MS, // Adds TCP's retry delay.
             recovery: 0,
-            silence_timeout: nanos(suite.final_reads_timeout()),
+            unanswered_read_timeout: nanos(suite.final_reads_timeout()),
             background_end: start + background,
         };
         // After an unplanned crash the run is invalid anyway, so nodes get no time to recover.
@@ -73,7 +73,7 @@ impl Deadlines {
             TargetState::Restarted => Deadlines {
                 quiesce: background,
                 redelivery: recovery,
-                silence_timeout: recovery,
+                unanswered_read_timeout: recovery,
                 ..base
             },
             // The target has already had all of `quiesce` to converge, and failed.
@@ -100,14 +100,14 @@ impl Deadlines {
 
     /// Returns until when nodes that were isolated at `began` may leave reads unanswered.
     pub(super) fn isolation_deadline(&self, began: u64) -> u64 {
-        let limit = self.recovery.max(self.silence_timeout);
+        let limit = self.recovery.max(self.unanswered_read_timeout);
         began + limit + self.stall_time.min(limit * EXTENSION_FACTOR_MAX)
     }
 
     /// Returns a deadline so far after `time` that a round planned for `time` comes before it, even if it begins late.
     /// Use it for a round in which missing data must not count as a violation.
-    pub(super) fn unreachable_deadline(&self, time: u64) -> u64 {
-        time + self.quiesce.max(self.silence_timeout).max(self.recovery)
+    pub(super) fn far_future_deadline(&self, time: u64) -> u64 {
+        time + self.quiesce.max(self.unanswered_read_timeout).max(self.recovery)
     }
 
     /// Returns the deadline for reads of each node's own copy, assuming that all nodes have answered from the start.

@@ -117,11 +117,8 @@ fn next_while_isolated(
         stages.iter().filter_map(|stage| Some((next_round_at(stage)?, stage))).collect();
     // A miss is a violation only in a round that begins after this time. If the isolation began before the deadline
     // for convergence, no miss may count, so we choose a time that is too late for any round.
-    let strict_after = if active.is_past_deadline {
-        active.began
-    } else {
-        cx.deadlines.unreachable_deadline(time)
-    };
+    let strict_after =
+        if active.is_past_deadline { active.began } else { cx.deadlines.far_future_deadline(time) };
     let due_now = unfinished.iter().filter(|(until, _)| *until <= time);
     let reads: Vec<_> = due_now.map(|(_, stage)| stage.next_isolated_round(strict_after)).collect();
     match unfinished.iter().map(|(until, _)| *until).min() {

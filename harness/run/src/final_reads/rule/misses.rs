@@ -69,18 +69,19 @@ impl MissedObligations {
                 None => misses.lacks_data = comparison.differing.is_some(),
             }
         }
-        misses.lacks_data |= workload.checkers_awaiting(round.reads).any(|(checker, needs)| {
-            let finding = checker.check(cx.history);
-            // Unknown usually means missing data. After a simulated crash, it often means only a short history.
-            let is_missing = match finding.verdict() {
-                Verdict::Valid => false,
-                Verdict::Unknown if cx.is_crash_state() => {
-                    finding.reasons().contains(&Reason::FinalReadsCutShort)
-                }
-                Verdict::Unknown | Verdict::Invalid => true,
-            };
-            is_missing && needs.is_missing_data(&finding)
-        });
+        misses.lacks_data |=
+            workload.checkers_awaiting_data(round.reads).any(|(checker, needs)| {
+                let finding = checker.check(cx.history);
+                // Unknown usually means missing data. After a simulated crash, it often means only a short history.
+                let is_missing = match finding.verdict() {
+                    Verdict::Valid => false,
+                    Verdict::Unknown if cx.is_crash_state() => {
+                        finding.reasons().contains(&Reason::FinalReadsCutShort)
+                    }
+                    Verdict::Unknown | Verdict::Invalid => true,
+                };
+                is_missing && needs.is_missing_data(&finding)
+            });
         let previous_round_passed = round.held > 0;
         misses.has_regressed |= round.went_back || misses.lacks_data && previous_round_passed;
         misses

@@ -75,7 +75,7 @@ impl<'a> ReadStage<'a> {
             has_obligations: must_compare_replicas
                 || kind == RoundKind::Transactions
                 || workload.has_obligations(kind)
-                || workload.checkers_awaiting(kind).next().is_some(),
+                || workload.checkers_awaiting_data(kind).next().is_some(),
             misses: MissedObligations::default(),
         };
         stage.misses = MissedObligations::evaluate(cx, workload, stage.own_rounds());
@@ -101,7 +101,7 @@ impl<'a> ReadStage<'a> {
             // first round is such a round, the earlier start time stays. The exception is a drain (reading a queue
             // until it is empty), because unacknowledged messages are redelivered only after that round.
             let is_drain = rounds[0].round.note.reads == RoundKind::Drain;
-            recovered_at = match rounds.iter().position(|round| !round.awaits_recovery) {
+            recovered_at = match rounds.iter().position(|round| !round.lacks_required_node) {
                 Some(0) if !is_drain => recovered_at,
                 first => first.map(|index| rounds[index].ended),
             };
@@ -119,7 +119,7 @@ impl<'a> ReadStage<'a> {
         let newest_first = self.rounds.iter().rev();
         let oldest = newest_first.take_while(|round| !round.missing_answers.is_empty()).last()?;
         let deadlines = &self.cx.deadlines;
-        let silence_ends = oldest.round.began + deadlines.silence_timeout;
+        let silence_ends = oldest.round.began + deadlines.unanswered_read_timeout;
         let until = deadlines.recovery_deadline().max(silence_ends);
         (last.ended < until || !last.round.is_past_deadline())
             .then(|| until.max(self.deadlines().deadline))
@@ -298,7 +298,8 @@ impl<'a> ReadStage<'a> {
     /// Each has the error with which its silence began.
     fn nodes_to_skip(&self) -> BTreeMap<String, String> {
         let is_waiting = |last: &RoundAnswers<'_>| {
-            self.answers_awaited_until().is_some() || self.misses.lacks_data && last.awaits_recovery
+            self.answers_awaited_until().is_some()
+                || self.misses.lacks_data && last.lacks_required_node
         };
         let Some(last) = self.last_round().filter(|it| !is_waiting(it)) else {
             return BTreeMap::new();
@@ -307,7 +308,8 @@ impl<'a> ReadStage<'a> {
             let silence =
                 self.own_rounds().iter().rev().take_while(|it| it.silent_nodes.contains_key(node));
             let first = silence.last()?;
-            let has_had_time = last.ended - first.round.began >= self.cx.deadlines.silence_timeout;
+            let has_had_time =
+                last.ended - first.round.began >= self.cx.deadlines.unanswered_read_timeout;
             has_had_time.then(|| (node.clone(), first.silent_nodes[node].clone()))
         };
         last.silent_nodes.keys().filter_map(abandon).collect()

@@ -139,7 +139,7 @@ impl CheckedWorkload {
     }
 
     /// Returns the checkers that wait for data from rounds of this `kind`, but have no expectations per key.
-    pub(super) fn checkers_awaiting(
+    pub(super) fn checkers_awaiting_data(
         &self,
         kind: RoundKind,
     ) -> impl Iterator<Item = (&dyn Checker, &Needs)> {
@@ -171,7 +171,7 @@ impl CheckedWorkload {
     /// now, and they are not `peers`, the nodes that served it concurrently before the faults.
     pub(crate) fn followers(&self, facts: &FinalReadsBegin, history: &History) -> Vec<String> {
         let workload_history = WorkloadHistory::new(&*self.workload, history);
-        let serving = workload_history.serving_nodes();
+        let serving = workload_history.nodes_answering_after_faults();
         if !self.client_nodes(facts).iter().any(|node| serving.contains(&**node)) {
             return Vec::new();
         }

@@ -99,7 +99,7 @@ pub struct FaultContext<'a> {
 /// What remains to be done after a fault was healed.
 pub enum Healed {
     /// The fault has ended, and there is nothing to wait for.
-    Over,
+    Done,
     /// These nodes were just restarted. The scheduler waits for them in the background, so other faults begin on time.
     Started(Vec<String>),
     /// The fault's work, such as a membership change, is still running. It is polled until [`Nemesis::is_over`].
@@ -110,7 +110,7 @@ impl Healed {
     /// Starts `nodes` again, if there are any.
     pub async fn restart(nodes: &[String], cluster: &mut Cluster) -> Result<Healed> {
         if nodes.is_empty() {
-            return Ok(Healed::Over);
+            return Ok(Healed::Done);
         }
         cluster.restart(nodes).await?;
         Ok(Healed::Started(nodes.to_vec()))

@@ -64,7 +64,7 @@ impl DiskFaultVerifier {
 
 /// Whether the nodes have several roles, and some node uses its disk. A node such as a router may then store nothing.
 fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
-    if cluster.groups.len() > 1 {
+    if cluster.tested_groups.len() > 1 {
         for node in cluster.addresses().keys() {
             if cluster.disk(node)?.locate_data()?.is_disk_used {
                 return Ok(true);
@@ -94,7 +94,7 @@ impl Nemesis for DiskFaultVerifier {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let FaultContext { fault, cluster, evidence } = cx;
         let healed = self.nemesis.heal(FaultContext { fault, cluster, evidence }).await?;
-        if matches!(healed, Healed::Over) {
+        if matches!(healed, Healed::Done) {
             self.verify(cluster, evidence)?;
         }
         Ok(healed)

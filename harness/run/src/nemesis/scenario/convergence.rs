@@ -10,7 +10,7 @@ use cluster::tasks::JoinSet;
 use plan::targets::Capability;
 use workloads::Protocol;
 
-use super::RoundContext;
+use super::ScenarioContext;
 use crate::POLL_INTERVAL;
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -24,7 +24,7 @@ pub(super) struct ConvergenceQuery {
 
 impl ConvergenceQuery {
     /// Returns true if a check has just passed and no failover is in progress. Otherwise keeps a check running.
-    pub(super) fn poll(&mut self, cx: &RoundContext<'_>) -> bool {
+    pub(super) fn poll(&mut self, cx: &ScenarioContext<'_>) -> bool {
         if let Some(Ok(result)) = self.task.try_join_next() {
             self.last_error = result.err();
             if self.last_error.is_none() && !cx.scheduler.is_failing_over {
@@ -65,7 +65,7 @@ async fn check_single_leaders(nodes: &BTreeMap<String, NodeProbe>) -> Result<(),
         // `ready_made` is set if the node's group runs a built-in target, such as etcd. `can_query_role` says whether
         // its client can ask who leads. `Protocol::Command` is a client program that the user supplies.
         let reports_shard = match probe.node.group().ready_made {
-            Some(target) => target.can_query_role,
+            Some(target) => target.can_query_leadership,
             None => !matches!(probe.target.info.protocol, None | Some(Protocol::Command(_))),
         };
         if !reports_shard || !probe.target.supports(Capability::Leader) {

@@ -37,7 +37,7 @@ pub(super) struct Scenarios {
 }
 
 /// What the steps of a round act on.
-struct RoundContext<'a> {
+struct ScenarioContext<'a> {
     cluster: &'a mut Cluster,
     scheduler: &'a mut FaultScheduler,
 }
@@ -90,7 +90,7 @@ impl FaultScheduler {
     /// Executes the ready steps of the first active scenario. Only hand-edited plans have several active at once.
     pub(crate) async fn advance_scenario(&mut self, cluster: &mut Cluster) -> Result<()> {
         let Some((number, mut scenario)) = self.scenarios.active.pop_first() else { return Ok(()) };
-        if scenario.advance(&mut RoundContext { cluster, scheduler: self }).await? {
+        if scenario.advance(&mut ScenarioContext { cluster, scheduler: self }).await? {
             return scenario.record_end(self); // `advance` returns true when the scenario is over.
         }
         self.scenarios.active.insert(number, scenario);
@@ -109,12 +109,12 @@ impl FaultScheduler {
             let reason = format!("`lasting` ran out {}", scenario.round.describe_progress(self));
             scenario.abandon_reasons.push(reason);
         }
-        scenario.round.heal(&mut RoundContext { cluster, scheduler: self }).await?;
+        scenario.round.heal(&mut ScenarioContext { cluster, scheduler: self }).await?;
         scenario.record_end(self)
     }
 
     /// Adds an entry to the evidence (the record of what a fault did) of a fault that a step has started.
-    fn annotate(&mut self, fault_number: u64, name: &str, value: impl Into<Value>) {
+    fn add_step_evidence(&mut self, fault_number: u64, name: &str, value: impl Into<Value>) {
         self.step_evidence.entry(fault_number).or_default().insert(name.to_owned(), value.into());
     }
 
@@ -126,7 +126,7 @@ impl FaultScheduler {
 
 impl ActiveScenario {
     /// Executes the steps that are ready, and replaces a round that has ended. Returns whether the scenario is over.
-    async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<bool> {
+    async fn advance(&mut self, cx: &mut ScenarioContext<'_>) -> Result<bool> {
         match self.round.advance(cx).await? {
             RoundState::Waiting => return Ok(false),
             RoundState::Completed => self.completed_rounds += 1,

@@ -6,11 +6,11 @@ use cluster::leadership::LeaderQuery;
 use itertools::Itertools as _;
 use plan::fault::selector::NodeBindings;
 
-use super::RoundContext;
+use super::ScenarioContext;
 
 /// Returns the leaders that `query` found, plus the last known ones. Each group has a leader, and one that was too slow
 /// to answer `query` would otherwise look newly elected when it answers a later query.
-pub(super) fn known_leaders(query: &LeaderQuery, cx: &RoundContext<'_>) -> Vec<String> {
+pub(super) fn known_leaders(query: &LeaderQuery, cx: &ScenarioContext<'_>) -> Vec<String> {
     query.leaders.iter().chain(cx.cluster.last_known_leaders()).unique().cloned().collect()
 }
 
@@ -19,7 +19,7 @@ pub(super) fn known_leaders(query: &LeaderQuery, cx: &RoundContext<'_>) -> Vec<S
 pub(super) fn put_leader_first(
     bindings: &mut NodeBindings,
     query: &mut LeaderQuery,
-    cx: &RoundContext<'_>,
+    cx: &ScenarioContext<'_>,
 ) -> Result<(), &'static str> {
     let leader = query.poll(cx.cluster, &bindings.ranked_nodes)?;
     let killed_or_paused = cx.scheduler.reserved_nodes();
@@ -31,7 +31,7 @@ pub(super) fn put_leader_first(
     bindings.ranked_nodes.sort_by_key(|it| {
         (is_led_by_other(it), !is_led_by(it, &leader), *it != leader, killed_or_paused.contains(it))
     });
-    bindings.other_role_node_count =
+    bindings.other_shard_node_count =
         bindings.ranked_nodes.iter().filter(|node| is_led_by_other(node)).count();
     Ok(())
 }

@@ -21,7 +21,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use tokio::time::Instant;
 
-use super::RoundContext;
+use super::ScenarioContext;
 use super::node_order::{known_leaders, put_leader_first};
 use super::trigger::TriggerListener;
 use crate::nemesis::{FaultScheduler, unplanned_fault};
@@ -97,7 +97,7 @@ impl ScenarioRound {
     }
 
     /// Executes steps until one has to wait. After the last step, waits until all faults with a duration have ended.
-    pub(super) async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<RoundState> {
+    pub(super) async fn advance(&mut self, cx: &mut ScenarioContext<'_>) -> Result<RoundState> {
         if self.bindings.ranked_nodes.is_empty() && !self.try_bind(cx) {
             return Ok(RoundState::Waiting);
         }
@@ -130,11 +130,11 @@ impl ScenarioRound {
 
     /// Heals the remaining faults, the latest first, and resumes all clients. A fault that ends early may not have had
     /// time to take effect. It is marked as optional, so that the checker does not require evidence of an effect.
-    pub(super) async fn heal(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
+    pub(super) async fn heal(&mut self, cx: &mut ScenarioContext<'_>) -> Result<()> {
         let is_cut_short = self.step_index < self.scenario.steps.len();
         while let Some(fault) = self.faults.pop() {
             if is_cut_short || fault.source.has_duration {
-                cx.scheduler.annotate(fault.planned.fault, FaultWindow::OPTIONAL, true);
+                cx.scheduler.add_step_evidence(fault.planned.fault, FaultWindow::OPTIONAL, true);
             }
             cx.scheduler.end_fault(cx.cluster, fault.planned.fault).await?;
         }
@@ -169,7 +169,7 @@ impl ScenarioRound {
     }
 
     /// Binds the selectors once all nodes are free of faults and any needed leader is known. Returns whether it did.
-    fn try_bind(&mut self, cx: &mut RoundContext<'_>) -> bool {
+    fn try_bind(&mut self, cx: &mut ScenarioContext<'_>) -> bool {
         if !cx.scheduler.recovering.is_empty()
             || !cx.scheduler.reserved_or_pending_nodes().is_empty()
         {
@@ -204,7 +204,7 @@ impl ScenarioRound {
         &self,
         steps: &[ScenarioStep],
         query: &mut LeaderQuery,
-        cx: &RoundContext<'_>,
+        cx: &ScenarioContext<'_>,
     ) -> Result<NodeBindings, &'static str> {
         let mut bindings = self.bind_among_members(steps, cx.cluster);
         put_leader_first(&mut bindings, query, cx)?;
@@ -223,7 +223,7 @@ impl ScenarioRound {
     pub(super) async fn take_step(
         &mut self,
         step: &ScenarioStep,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<bool> {
         self.listen(cx)?;
         let suite = &cx.cluster.plan.clone().suite;
@@ -271,7 +271,7 @@ impl ScenarioRound {
     }
 
     /// Listens early for the next `await`, because the steps before it may cause the log line or file operation.
-    fn listen(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
+    fn listen(&mut self, cx: &mut ScenarioContext<'_>) -> Result<()> {
         let next =
             self.scenario.steps[self.step_index..].iter().enumerate().find(|(_, it)| it.is_wait());
         if let (None, Some((distance, ScenarioStep::Await(trigger)))) = (&self.listener, next)
@@ -283,7 +283,7 @@ impl ScenarioRound {
         Ok(())
     }
 
-    fn has_happened(&mut self, trigger: &Trigger, cx: &mut RoundContext<'_>) -> Result<bool> {
+    fn has_happened(&mut self, trigger: &Trigger, cx: &mut ScenarioContext<'_>) -> Result<bool> {
         if let Some(listener) = &mut self.listener {
             return listener.has_fired(cx);
         }
@@ -329,7 +329,7 @@ impl ScenarioRound {
     fn draw_faults(
         &mut self,
         source: &FaultStep,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<(), ImpossibleStep> {
         let acts = source.draw(&self.bindings, &cx.cluster.plan.suite, &mut self.rng)?;
         let is_blocked = |new: &TimedAct| {
@@ -340,15 +340,15 @@ impl ScenarioRound {
         }
         for TimedAct { after, lasting, act } in acts {
             let fault = cx.scheduler.next_fault_number(cx.cluster);
-            cx.scheduler.annotate(fault, scenario::ROUND_KEY, self.round_number);
-            cx.scheduler.annotate(fault, FaultWindow::STEP, self.step_index);
+            cx.scheduler.add_step_evidence(fault, scenario::ROUND_KEY, self.round_number);
+            cx.scheduler.add_step_evidence(fault, FaultWindow::STEP, self.step_index);
             let lasting = if source.has_duration { lasting } else { Duration::MAX / 2 };
             // In a live session, logs and reports use the label by which `schism ctl` knows the fault.
             if self.scenario.live_tags.is_some() {
-                cx.scheduler.annotate(fault, FaultWindow::LABEL, source.label.as_str());
+                cx.scheduler.add_step_evidence(fault, FaultWindow::LABEL, source.label.as_str());
             }
             if source.is_optional {
-                cx.scheduler.annotate(fault, FaultWindow::OPTIONAL, true);
+                cx.scheduler.add_step_evidence(fault, FaultWindow::OPTIONAL, true);
             }
             self.faults.push(StepFault {
                 step_index: self.step_index,
@@ -361,7 +361,7 @@ impl ScenarioRound {
         Ok(())
     }
 
-    pub(super) async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
+    pub(super) async fn apply_due_faults(&mut self, cx: &mut ScenarioContext<'_>) -> Result<()> {
         // The duration of a delayed fault counts from its injection.
         for fault in &mut self.faults {
             if cx.scheduler.delay_reason(fault.planned.fault).is_some() {
@@ -385,7 +385,7 @@ impl ScenarioRound {
     async fn stop(
         &mut self,
         should_stop: impl Fn(&StepFault) -> bool,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<()> {
         while let Some(index) = self.faults.iter().position(&should_stop) {
             let fault = self.faults.remove(index).planned.fault;

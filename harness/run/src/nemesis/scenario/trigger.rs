@@ -1,5 +1,5 @@
 //! Detects the events (`Trigger`s) that the `await` steps of a *scenario*, a scripted sequence of faults, wait for.
-//! `NodeBindings` map selectors such as `leader` to nodes. A *round* is one pass through the steps, and `RoundContext`
+//! `NodeBindings` map selectors such as `leader` to nodes. A *round* is one pass through the steps, and `ScenarioContext`
 //! holds its cluster and fault scheduler. The error `ImpossibleStep` ends only the round, not the run.
 
 use std::collections::BTreeSet;
@@ -16,7 +16,7 @@ use plan::fault::selector::NodeBindings;
 use plan::scenario::{Selection, Trigger};
 use regex_lite::Regex;
 
-use super::RoundContext;
+use super::ScenarioContext;
 use super::convergence::ConvergenceQuery;
 use super::round::ImpossibleStep;
 use crate::history::recorder::Observer;
@@ -37,7 +37,7 @@ impl TriggerListener {
     pub(super) fn start(
         trigger: &Trigger,
         bindings: &NodeBindings,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<Option<TriggerListener>> {
         let select = |selection: &Selection| {
             selection.nodes(bindings, &cx.cluster.plan.suite).map_err(ImpossibleStep::from)
@@ -82,7 +82,7 @@ impl TriggerListener {
         })
     }
 
-    pub(super) fn has_fired(&mut self, cx: &mut RoundContext<'_>) -> Result<bool> {
+    pub(super) fn has_fired(&mut self, cx: &mut ScenarioContext<'_>) -> Result<bool> {
         Ok(match self {
             TriggerListener::Convergence(query) => query.poll(cx),
             TriggerListener::Exit(nodes) => nodes.iter().any(|node| !cx.cluster.is_running(node)),

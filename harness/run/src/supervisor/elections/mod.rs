@@ -55,7 +55,7 @@ impl ElectionWatch {
         if !cluster.watches_leaders() {
             return Ok(()); // This run does not ask the nodes who leads.
         }
-        let groups = cluster.groups.clone();
+        let groups = cluster.tested_groups.clone();
         for group in &*groups {
             let majority = connected_majority(group, cluster, scheduler).unwrap_or_default();
             let mut leaders: Vec<_> = cluster.last_known_leaders().cloned().collect();
@@ -109,8 +109,8 @@ impl ElectionWatch {
     /// Records the periods that are still open, and the reason if `must-elect-within` could not be checked.
     pub(crate) fn finish(&mut self, suite: &Suite) -> Result<()> {
         let is_undecided = !self.has_missed_deadline
-            && self.unsettled_periods.values().any(|period| !period.seems_settled());
-        self.record_open_periods()?;
+            && self.unsettled_periods.values().any(|period| !period.is_last_seen_settled());
+        self.record_ongoing_unsettled_periods()?;
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
             // The key is set but cannot apply. Validation rejects that, but `explore` and `shrink` can produce it.
@@ -131,7 +131,7 @@ impl ElectionWatch {
         }
     }
 
-    pub(crate) fn record_open_periods(&mut self) -> Result<()> {
+    pub(crate) fn record_ongoing_unsettled_periods(&mut self) -> Result<()> {
         std::mem::take(&mut self.unsettled_periods).values().try_for_each(|it| self.record(it))
     }
 

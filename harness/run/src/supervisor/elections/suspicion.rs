@@ -117,7 +117,7 @@ impl UnsettledPeriod {
         matches!(self.state, State::SeparateShards(_))
     }
 
-    pub(super) fn seems_settled(&self) -> bool {
+    pub(super) fn is_last_seen_settled(&self) -> bool {
         self.state != State::Unsettled
     }
 
@@ -134,7 +134,7 @@ impl UnsettledPeriod {
     }
 
     fn add_polling_time(&mut self, now: Instant) {
-        if !self.seems_settled() {
+        if !self.is_last_seen_settled() {
             self.polling_duration += (now - self.last_polled_at).min(INTERVAL_MAX);
         }
         self.last_polled_at = now;

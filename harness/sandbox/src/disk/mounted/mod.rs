@@ -188,7 +188,7 @@ impl MountedDisk {
     }
 
     /// Makes everything written so far durable. The server may be running.
-    pub fn settle(&self) -> io::Result<()> {
+    pub fn make_all_durable(&self) -> io::Result<()> {
         self.drop_pages();
         self.tree.settle()
     }

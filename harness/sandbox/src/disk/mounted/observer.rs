@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::call::{Call, Counter};
 use crate::disk::{Breakpoint, FilePattern};
 use crate::mutex::locked;
-use crate::network::silence::Silence;
+use crate::network::silence::PacketBlocker;
 use crate::process::Killer;
 
 /// Bounds the shapes of a server whose random file names are not recognized.
@@ -44,7 +44,7 @@ struct State {
 struct Armed {
     breakpoint: Breakpoint,
     /// Begins just before the kill, if that is a power loss.
-    silence: Option<Arc<Silence>>,
+    silence: Option<Arc<PacketBlocker>>,
     counter: Counter,
     /// The total weight of the matching operations.
     weight: u64,
@@ -96,7 +96,7 @@ impl State {
     /// Kills `server`, unless the fault or the server has ended while `call` was held.
     fn kill(&mut self, server: &Killer, fault: u64, call: &Call) {
         let Some(armed) = self.armed.get_mut(&fault).filter(|_| !self.is_killed) else { return };
-        let silenced = armed.silence.as_deref().map_or(Ok(()), Silence::begin);
+        let silenced = armed.silence.as_deref().map_or(Ok(()), PacketBlocker::begin);
         let killed = silenced.and_then(|()| server.kill_each()).map_err(|error| error.to_string());
         armed.trace.hit = killed.map(|any| any.then(|| call.to_string())).transpose();
         self.is_killed = armed.trace.hit.is_some();
@@ -131,7 +131,7 @@ impl Observer {
         &self,
         fault: u64,
         breakpoint: Breakpoint,
-        silence: Option<Arc<Silence>>,
+        silence: Option<Arc<PacketBlocker>>,
     ) -> io::Result<()> {
         let counter = Counter::new(breakpoint.pattern.clone())?;
         locked(&self.state).armed.insert(

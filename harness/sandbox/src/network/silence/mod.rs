@@ -22,16 +22,16 @@ use crate::mutex::locked;
 
 /// The switch for the network namespace of one node. It can be used from any thread.
 #[derive(Debug)]
-pub struct Silence {
+pub struct PacketBlocker {
     network: OwnedFd,
     filter: Mutex<SilenceFilter>,
 }
 
-impl Silence {
+impl PacketBlocker {
     /// Prepares the switch, and changes nothing yet.
-    pub fn prepare(network: BorrowedFd<'_>) -> io::Result<Silence> {
+    pub fn prepare(network: BorrowedFd<'_>) -> io::Result<PacketBlocker> {
         let filter = within_network(network, SilenceFilter::open)??;
-        Ok(Silence { network: network.try_clone_to_owned()?, filter: Mutex::new(filter) })
+        Ok(PacketBlocker { network: network.try_clone_to_owned()?, filter: Mutex::new(filter) })
     }
 
     /// Silences the node, unless it is silent already.
@@ -41,7 +41,7 @@ impl Silence {
 
     /// Makes the kernel forget the node's TCP connections. *Requires* a silent node whose processes have ended.
     ///
-    /// *Errors*: the kernel cannot do that, so some of them may send again after [`Silence::end`].
+    /// *Errors*: the kernel cannot do that, so some of them may send again after [`PacketBlocker::end`].
     pub fn discard_connections(&self) -> io::Result<()> {
         within_network(self.network.as_fd(), sockets::destroy_connections)?
     }

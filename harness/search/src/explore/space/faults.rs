@@ -27,7 +27,7 @@ pub struct FaultCandidate {
 }
 
 /// Returns the candidates to use if no suite supplies faults. Each fault lists its own in `explore_presets`.
-pub fn catalogue() -> Vec<FaultCandidate> {
+pub fn all_presets() -> Vec<FaultCandidate> {
     static CATALOGUE: LazyLock<Vec<FaultCandidate>> = LazyLock::new(|| {
         let candidates = registry::faults().flat_map(|fault| {
             fault.info.explore_presets.iter().map(|&(label, weight, options_yaml)| {
@@ -44,7 +44,7 @@ pub fn catalogue() -> Vec<FaultCandidate> {
 
 /// Returns the kinds of faults in the catalogue.
 pub fn kinds() -> Vec<&'static str> {
-    catalogue().iter().map(|fault| fault.spec.kind()).unique().collect()
+    all_presets().iter().map(|fault| fault.spec.kind()).unique().collect()
 }
 
 /// Returns the suite's own faults as candidates of equal weight.

@@ -40,7 +40,7 @@ pub(super) fn draw_candidates(
     for (index, candidate) in numbered.filter(|(_, it)| it.spec.targets_random_nodes()) {
         let suite_with_only_this =
             Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
-        let mut implied = faults::catalogue(); // Starts as every fault with each of its predefined settings.
+        let mut implied = faults::all_presets(); // Starts as every fault with each of its predefined settings.
         implied.retain(|other| {
             other.spec.kind() != candidate.spec.kind()
                 && other.spec.timing().every.is_some()

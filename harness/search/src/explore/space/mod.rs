@@ -148,7 +148,7 @@ impl SearchSpace {
             }
             implied::draw_candidates(self, original, suite, choices)
         } else {
-            faults::catalogue().into_iter().filter(|fault| self.allows(&fault.spec)).collect()
+            faults::all_presets().into_iter().filter(|fault| self.allows(&fault.spec)).collect()
         };
         // A *chain* is a series of overlapping faults. It picks their nodes and times, so it needs faults with neither.
         let mut chainable = candidates.clone();

@@ -29,7 +29,7 @@ const INITIAL_RARE_OPERATIONS: u64 = 6;
 const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
 /// Returns the scenarios that `suite` can run on `nodes`. An empty `nodes` means all nodes.
-pub fn applicable(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
+pub fn applicable_scenarios(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     all_scenarios(suite, nodes)
         .into_iter()
         .filter(|fault| faults::can_add(suite, &fault.spec))

@@ -169,8 +169,9 @@ fn replay_many(
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let mut executor =
-        arguments.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
+    let mut executor = arguments
+        .execution
+        .executor_with_grace_period(arguments.network_mode, arguments.checkers)?;
     executor.run_options.extend(arguments.record.then(|| "--record".to_owned()));
     let runs = reporter.create_output_dir(&runs.join("replays"))?;
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::single(plan.seed));

@@ -10,7 +10,7 @@ use batch::read_json;
 use checker::Finding;
 use percent_encoding::percent_decode_str;
 use results::View;
-use results::browse::{self, Catalogue, FILES, FileEntry, Query};
+use results::browse::{self, Catalogue, FILES_URL_PREFIX, FileEntry, Query};
 
 use super::difference::comparison_page;
 use super::index::RunIndex;
@@ -34,8 +34,10 @@ impl Site {
     /// Answers a request. `path` and `query` are still percent-encoded.
     pub(super) fn get(&self, path: &str, query: &str) -> Result<HttpReply, HttpError> {
         let parse_query = || Query::parse(query).map_err(HttpError::bad_request);
-        match (path, path.strip_prefix(FILES)) {
-            ("/", _) => Ok(HttpReply::Page(browse::list(&self.catalogue(), &parse_query()?)?)),
+        match (path, path.strip_prefix(FILES_URL_PREFIX)) {
+            ("/", _) => {
+                Ok(HttpReply::Page(browse::run_list_page(&self.catalogue(), &parse_query()?)?))
+            }
             ("/compare", _) => {
                 comparison_page(&self.root, &self.catalogue(), &parse_query()?).map(HttpReply::Page)
             }
@@ -67,7 +69,10 @@ impl Site {
         if !path.is_empty() && !path.ends_with('/') {
             return Ok(HttpReply::Redirect(browse::directory_url(path)));
         }
-        Ok(HttpReply::Page(browse::files(path, &self.entries(&resolved).map_err(unreadable)?)?))
+        Ok(HttpReply::Page(browse::directory_page(
+            path,
+            &self.entries(&resolved).map_err(unreadable)?,
+        )?))
     }
 
     /// Renders the timeline from the history instead of sending the saved `timeline.html`, so that the query can select

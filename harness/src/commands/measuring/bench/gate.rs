@@ -12,7 +12,7 @@ use bench::compare::gate::{GateRounds, ROUNDS_MAX, Tolerance};
 use bench::compare::{
     AlternatingRuns, BenchRound, RUNS_PER_SIDE_MIN, RunConditions, conditions, read_rounds,
 };
-use bench::definition::{Benchmark, Pace};
+use bench::definition::{Benchmark, RateEntry};
 use checker::{Ruling, Undecided};
 use clap::Args;
 use clap::parser::ValueSource;
@@ -62,7 +62,7 @@ impl GateArguments {
     /// chooses its rates as it goes. Faults or a *spike* (a brief overload) divide a step into *periods*.
     fn validate(&self, benchmark: &Benchmark, has_address: bool) -> Result<()> {
         ensure!(
-            !benchmark.rates.contains(&Pace::Ramp),
+            !benchmark.rates.contains(&RateEntry::Ramp),
             "rounds need the same steps each time: give --rates, such as 1000 or closed-loop, instead of a ramp"
         );
         ensure!(
@@ -94,7 +94,7 @@ impl GateArguments {
         let baseline = BenchRound::gate_conditions(stored);
         let mut gaps = conditions::gaps(&baseline, &[planned], /* are_paired */ false);
         let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
-        gaps.extend(benchmark.sample_shortfall(percentiles).filter(|_| self.baseline.is_some()));
+        gaps.extend(benchmark.too_few_samples_gap(percentiles).filter(|_| self.baseline.is_some()));
         gaps
     }
 }

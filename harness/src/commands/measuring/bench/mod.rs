@@ -113,7 +113,7 @@ fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
     benchmark.suite.waive.extend_from_slice(&arguments.waive.waivers);
     let percentiles = benchmark.thresholds.iter().filter_map(Threshold::percentile);
     // Fail now if the rates yield too few samples for these percentiles, because the benchmark could never pass.
-    ensure_gaps_waived(benchmark.sample_shortfall(percentiles), &benchmark.suite.waive)?;
+    ensure_gaps_waived(benchmark.too_few_samples_gap(percentiles), &benchmark.suite.waive)?;
     let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = benchmark.plan(seed_or_random(arguments.seed)?).map_err(Failure::usage)?;
     preflight::check(&plan.suite, arguments.network_mode)?;

@@ -14,7 +14,7 @@ use results::Style;
 use results::batch::{Run, Scope};
 use results::sweep::dynamo::Tradeoffs;
 use store_cli::Failure;
-use sweep::{DynamoTable, Measurements, SweepSubject};
+use sweep::{DynamoOptions, Measurements, SweepSubject};
 
 use super::{RunnerOptions, add_cases, read_file};
 use crate::options::final_exit_code;
@@ -56,7 +56,7 @@ pub(super) struct DynamoArguments {
     #[command(flatten)]
     runner: RunnerOptions,
     #[command(flatten)]
-    table: DynamoTable, // The options that choose the experiments.
+    table: DynamoOptions, // The options that choose the experiments.
     #[command(flatten)]
     result: ResultOptions,
 }

@@ -20,7 +20,7 @@ use super::history_result::HistoryResult;
 use super::reading::{self, TimedHistory};
 use super::selection::{self, SelectedFindings};
 use super::source::HistorySource;
-use super::{MESSAGE_CHARS, certificate, exporting, pictures};
+use super::{QUOTED_INPUT_CHARS_MAX, certificate, exporting, pictures};
 use crate::options::RecordedRun;
 use crate::output::print_error;
 
@@ -74,7 +74,7 @@ pub(super) fn check_history<'a>(
         source: &source,
         run,
         arguments,
-        guard: OutputGuard::new(source.files.iter().chain(&source.unread)),
+        guard: OutputGuard::new(source.files.iter().chain(&source.ignored_files)),
         warnings: Vec::new(),
         gaps: Vec::new(),
         not_checked: Vec::new(),
@@ -115,7 +115,7 @@ impl HistoryCheck<'_> {
             selected.findings.push(finding.with_undecided(self.gaps.clone()));
         }
         selected.not_checked.append(&mut self.not_checked);
-        selected.not_checked.extend(results::batch::Scope::gaps_in(&timed.history));
+        selected.not_checked.extend(results::batch::Scope::not_checked_in(&timed.history));
         Ok((timed.history, selected))
     }
 
@@ -129,7 +129,7 @@ impl HistoryCheck<'_> {
 
     fn warn(&mut self, warning: String) {
         let line = format!("warning: {}: {warning}", self.path.display());
-        print_error(&one_line(&line, MESSAGE_CHARS));
+        print_error(&one_line(&line, QUOTED_INPUT_CHARS_MAX));
         self.warnings.push(warning);
     }
 
@@ -139,7 +139,7 @@ impl HistoryCheck<'_> {
         self.gaps.extend(input.truncation.iter().map(|why| Reason::IncompleteHistory.because(why)));
         let source = self.source;
         // A report of etcd's robustness tests has several files per client. If one with events is unread, it is a gap.
-        for file in &source.unread {
+        for file in &source.ignored_files {
             let warning = format!("{} is empty or was not read", file.display());
             if self.path.is_dir() && HistorySource::is_etcd_event_file(file) {
                 self.gaps.push(Reason::IncompleteHistory.because(&warning));

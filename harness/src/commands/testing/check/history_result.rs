@@ -10,7 +10,7 @@ use results::printable::one_line;
 use results::{Symptom, gaps};
 use serde::Serialize;
 
-use super::MESSAGE_CHARS;
+use super::QUOTED_INPUT_CHARS_MAX;
 use super::selection::SelectedFindings;
 use crate::output::{Reporter, style};
 
@@ -71,7 +71,7 @@ impl HistoryResult<'_> {
     }
 
     pub(super) fn text(&self) -> String {
-        let path = one_line(&self.history.to_string_lossy(), MESSAGE_CHARS);
+        let path = one_line(&self.history.to_string_lossy(), QUOTED_INPUT_CHARS_MAX);
         let findings = results::findings_text(&self.findings, &self.faults, style());
         // `Gap::scope` marks a check that nobody asked for. It is listed, but does not affect the verdict.
         let skipped = self.not_checked.iter().map(Gap::scope);
@@ -83,14 +83,14 @@ impl HistoryResult<'_> {
     /// Renders the result of `--verify`, which checks a *certificate*: a saved proof of the verdict for one property.
     pub(super) fn verification_text(&self) -> String {
         let (path, property) = (self.history.display(), &self.findings[0].checker);
-        let (verdict, gaps) = (self.verdict, self.gaps_text());
+        let (verdict, gaps) = (self.verdict, self.unknown_reasons_text());
         let text =
             format!("The certificate is verified: {path} is {verdict} ({property}).\n{gaps}");
         text.trim_end().to_owned()
     }
 
     /// Renders all gaps, waived or not, for `--verify` and `--normalized` (brief JSON), whose main output omits them.
-    pub(super) fn gaps_text(&self) -> String {
+    pub(super) fn unknown_reasons_text(&self) -> String {
         gaps::text(&Ruling::of_findings(&self.findings), WaiverSyntax::Option, style())
     }
 

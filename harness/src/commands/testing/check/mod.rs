@@ -27,7 +27,7 @@ use crate::output::{
 };
 
 /// The most characters that are printed of a message that quotes input.
-const MESSAGE_CHARS: usize = 2_000;
+const QUOTED_INPUT_CHARS_MAX: usize = 2_000;
 
 /// Checks each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
 /// still checked, and the exit code is [`WRONG_USAGE`].
@@ -90,7 +90,7 @@ fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Resul
     if !arguments.normalized {
         return print_text(&result.text());
     }
-    let unknown_reasons = result.gaps_text();
+    let unknown_reasons = result.unknown_reasons_text();
     if !unknown_reasons.is_empty() {
         print_error(unknown_reasons.trim_end());
     }
@@ -102,7 +102,7 @@ fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a>
     let message = failure_text(failure);
     // A parse error quotes the input, which may be huge, so it is cut to one line. Other errors are printed in full.
     if failure.error.is::<HistoryError>() {
-        print_error(&one_line(&message, MESSAGE_CHARS));
+        print_error(&one_line(&message, QUOTED_INPUT_CHARS_MAX));
     } else {
         print_error(&message);
     }

@@ -59,7 +59,7 @@ pub(super) struct NamedProperty {
     pub(super) property: Property,
     /// Whether the user wrote `repeatable-read` or `PL-2.99`. That level equals `serializable` for reads of single
     /// items, and is checked as such. The two differ for predicate reads, so a history with those must be refused.
-    pub(super) is_item_only: bool,
+    pub(super) is_repeatable_read: bool,
 }
 
 /// Returns the parser for `--property`. It also accepts aliases and former names, which the help does not list.
@@ -81,8 +81,10 @@ impl TypedValueParser for PropertyParser {
         value: &OsStr,
     ) -> Result<NamedProperty, clap::Error> {
         let name = value.to_string_lossy();
-        let named =
-            |property| NamedProperty { property, is_item_only: Level::is_item_only_alias(&name) };
+        let named = |property| NamedProperty {
+            property,
+            is_repeatable_read: Level::is_item_only_alias(&name),
+        };
         name.parse().map(named).map_err(|_| match Level::suggest_nearest(&name) {
             Some(nearest) => clap::Error::raw(ErrorKind::InvalidValue, nearest + "\n"),
             None => self.0.parse_ref(command, argument, value).expect_err("unknown property"),

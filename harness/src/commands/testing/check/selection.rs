@@ -31,7 +31,8 @@ pub(super) fn check(
     arguments: &CheckArguments,
     settings: &CheckSettings,
 ) -> Result<SelectedFindings, Failure> {
-    let wants_repeatable_read = arguments.named_properties.iter().any(|named| named.is_item_only);
+    let wants_repeatable_read =
+        arguments.named_properties.iter().any(|named| named.is_repeatable_read);
     if wants_repeatable_read && checker::Transactions::has_predicate_reads(history) {
         bail_usage!(
             "repeatable-read is not checked for predicate reads; use read-committed, snapshot-isolation or serializable"

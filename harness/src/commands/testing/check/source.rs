@@ -24,14 +24,17 @@ pub(super) struct HistorySource {
     /// If schism recorded the history, its run: a directory, or a *bundle* (an archive of one).
     pub(super) run: Option<RecordedRun>,
     /// Unknown, empty or unselected files of an etcd *report*: a test's output, with a directory for each client.
-    pub(super) unread: Vec<PathBuf>,
+    pub(super) ignored_files: Vec<PathBuf>,
 }
 
 impl HistorySource {
     pub(super) fn find(path: &Path) -> Result<HistorySource> {
         if !path.is_dir() && !RecordedRun::exists_at(path) {
             let unread = other_client_files(path)?; // Empty unless `path` is part of an etcd report.
-            return Ok(HistorySource { unread, ..HistorySource::file(path.to_owned()) });
+            return Ok(HistorySource {
+                ignored_files: unread,
+                ..HistorySource::file(path.to_owned())
+            });
         }
         // The directory of a suite holds many runs, and a link to the newest.
         let latest = path.join("latest");
@@ -61,7 +64,7 @@ impl HistorySource {
     }
 
     fn file(path: PathBuf) -> HistorySource {
-        HistorySource { files: vec![path], run: None, unread: Vec::new() }
+        HistorySource { files: vec![path], run: None, ignored_files: Vec::new() }
     }
 
     fn from_schism_run(path: &Path) -> Result<HistorySource, Failure> {
@@ -108,7 +111,7 @@ impl HistorySource {
         // Operations come first, because the format is detected from the first JSON object.
         files.sort_by_key(|file| is_watch_file(file));
         let has_operations = files.iter().any(|file| is_operations_file(file));
-        Ok(has_operations.then_some(HistorySource { files, run: None, unread }))
+        Ok(has_operations.then_some(HistorySource { files, run: None, ignored_files: unread }))
     }
 }
 

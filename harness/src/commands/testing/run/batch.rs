@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use batch::runs::{
-    Batch, BatchEvent, BatchRecorder, BatchSuite, KeepPolicy, Selection, Shard, ensure_unused,
+    Batch, BatchEvent, BatchRecorder, BatchSuite, KeepPolicy, Selection, Shard,
+    ensure_no_results_named,
 };
 use batch::{Seeds, timestamped_dir};
 use clap::Args;
@@ -56,13 +57,16 @@ pub(super) fn run(
     let suites = load_suites(options)?;
     let selection = selection(options, batch_args, &suites)?;
     let directory = results_dir(&mut reporter.recorder, &options.runs).map_err(Failure::usage)?;
-    suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
+    suites
+        .keys()
+        .try_for_each(|name| ensure_no_results_named(&directory, name))
+        .map_err(Failure::usage)?;
     let mut executor =
-        batch_args.execution.graceful_executor(options.network_mode, options.checkers)?;
+        batch_args.execution.executor_with_grace_period(options.network_mode, options.checkers)?;
     executor.run_options.extend(options.record.then(|| "--record".to_owned()));
     let all_suites = suites.values().map(|entry| &entry.suite);
     for suite in all_suites.filter(|suite| !suite.cluster.hosts.is_empty()) {
-        setup::announce(suite, suite.may_cut_links(), &Terminal);
+        setup::announce_services_and_hosts(suite, suite.may_cut_links(), &Terminal);
         // Runs on remote hosts cannot overlap, because each host runs only one node at a time.
         executor.jobs = Some(1);
     }
@@ -80,7 +84,7 @@ pub(super) fn run(
     result.map_err(Failure::harness)?;
     let Selection { suites, seeds, shard, .. } = &batch.selection;
     // Report the snapshots that no seed uses. If CI jobs split the batch into *shards*, only the first shard does so.
-    let reports_unused = batch_args.execution.seeds.is_some() && shard.has_run(/* index */ 0);
+    let reports_unused = batch_args.execution.seeds.is_some() && shard.owns_run(/* index */ 0);
     let Some(snapshots) = snapshots.filter(|_| reports_unused) else { return Ok(()) };
     for suite in suites {
         for case in snapshots.unused_snapshot_cases(suite, seeds.iter())? {

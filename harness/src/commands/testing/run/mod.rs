@@ -84,7 +84,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
 
 fn print_plan(suite_name: &str, options: &RunOptions) -> Result<u8, Failure> {
     let plan = Plan::resolve(options.load_suite(suite_name)?, seed_or_random(options.seed)?);
-    setup::announce(&plan.suite, plan.cuts_links(), &Terminal);
+    setup::announce_services_and_hosts(&plan.suite, plan.cuts_links(), &Terminal);
     print_verbatim(plan_yaml(&plan)?.trim_end()).map(|()| 0)
 }
 

@@ -13,7 +13,7 @@ use serde_json::json;
 use super::faults::poll_recovery;
 use super::{CallState, LiveScenario, OpenCall};
 use crate::nemesis::control::{CallError, ControlAnswer};
-use crate::nemesis::scenario::RoundContext;
+use crate::nemesis::scenario::ScenarioContext;
 use crate::nemesis::scenario::trigger::{TriggerListener, log_file};
 
 impl LiveScenario {
@@ -21,7 +21,7 @@ impl LiveScenario {
         &mut self,
         trigger: &Trigger,
         call: &mut OpenCall,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<CallState> {
         // Reject a role (node group) that the suite lacks. Validation updates bindings and faults; we discard both.
         if call.step.awaited_role().is_some() {
@@ -70,7 +70,7 @@ impl LiveScenario {
         &mut self,
         trigger: &Trigger,
         call: &mut OpenCall,
-        cx: &RoundContext<'_>,
+        cx: &ScenarioContext<'_>,
     ) -> Result<CallState> {
         let bindings = &mut self.round.bindings;
         let wants_new_leader = !matches!(trigger, Trigger::LeaderOf(_));
@@ -105,7 +105,7 @@ impl LiveScenario {
         &self,
         trigger: &Trigger,
         step: &ScenarioStep,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<Option<TriggerListener>> {
         let suite = &cx.cluster.plan.suite;
         validate_step(step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
@@ -140,7 +140,10 @@ impl LiveScenario {
     }
 }
 
-fn poll_listener(listener: &mut TriggerListener, cx: &mut RoundContext<'_>) -> Result<CallState> {
+fn poll_listener(
+    listener: &mut TriggerListener,
+    cx: &mut ScenarioContext<'_>,
+) -> Result<CallState> {
     if listener.has_fired(cx)? {
         return Ok(CallState::Done);
     }

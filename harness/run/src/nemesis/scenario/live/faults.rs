@@ -21,7 +21,7 @@ use crate::nemesis::FaultScheduler;
 use crate::nemesis::control::CallError::{self, Failed, Refused};
 use crate::nemesis::control::{ALL_FAULTS, ControlAnswer};
 use crate::nemesis::fault::FaultProgress;
-use crate::nemesis::scenario::RoundContext;
+use crate::nemesis::scenario::ScenarioContext;
 use crate::nemesis::scenario::round::{StepFault, are_conflicting};
 
 type FaultFilter<'a> = &'a dyn Fn(&StepFault) -> bool;
@@ -37,7 +37,7 @@ impl LiveScenario {
         fault: &FaultStep,
         new_bindings: Option<NodeBindings>,
         call: &mut OpenCall,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<CallState> {
         let mut fault = self.with_unique_label(fault)?;
         let bindings = new_bindings.clone().unwrap_or_else(|| self.round.bindings.clone());
@@ -73,7 +73,7 @@ impl LiveScenario {
     pub(super) fn await_effect(
         &self,
         call: &mut OpenCall,
-        cx: &RoundContext<'_>,
+        cx: &ScenarioContext<'_>,
     ) -> Result<CallState> {
         let faults = call.faults.as_deref().unwrap_or_default();
         if let Some(reason) = faults.iter().find_map(|number| cx.scheduler.delay_reason(*number)) {
@@ -101,7 +101,7 @@ impl LiveScenario {
         &mut self,
         pattern: &str,
         call: &mut OpenCall,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<CallState> {
         if call.faults.is_none() {
             let labels = self.matching_labels(pattern, cx.scheduler)?;
@@ -155,7 +155,7 @@ impl LiveScenario {
     pub(super) async fn stop(
         &mut self,
         labels: &[String],
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<()> {
         for label in labels.iter().rev() {
             self.take_step(ScenarioStep::Stop(label.clone()), cx).await?;
@@ -164,7 +164,7 @@ impl LiveScenario {
     }
 
     /// Records a `stop` step for each fault that has finished its work, or that was healed from elsewhere.
-    pub(super) async fn stop_completed(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
+    pub(super) async fn stop_completed(&mut self, cx: &mut ScenarioContext<'_>) -> Result<()> {
         let unfinished = self.labels(&|it| {
             let fault = it.planned.fault;
             !it.has_begun
@@ -182,7 +182,7 @@ impl LiveScenario {
     pub(super) async fn cancel_delayed(
         &mut self,
         call: &OpenCall,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<()> {
         let faults = call.faults.as_deref().unwrap_or_default();
         let delayed = self.labels(&|it| {
@@ -204,7 +204,7 @@ impl LiveScenario {
     }
 
     /// Refuses an act that is invalid in a plan, that this cluster cannot inject, or whose nodes are busy or down.
-    fn check_allowed(&self, act: &Act, cx: &mut RoundContext<'_>) -> Result<()> {
+    fn check_allowed(&self, act: &Act, cx: &mut ScenarioContext<'_>) -> Result<()> {
         act.validate(&cx.cluster.plan.suite, &[])?;
         cx.cluster.links().check_support(act).map_err(refusal)?;
         for tag in [FaultTag::SkewsClock, FaultTag::InterceptsDisk] {
@@ -306,7 +306,7 @@ fn injected_act<'a>(fault: &'a StepFault, scheduler: &'a FaultScheduler) -> &'a 
 }
 
 /// Waits for the nodes of the stopped `faults`. A cluster with a crashed node has not recovered.
-pub(super) fn poll_recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<CallState> {
+pub(super) fn poll_recovery(faults: &[u64], cx: &mut ScenarioContext<'_>) -> Result<CallState> {
     if let Some(state) = faults.iter().find_map(|number| cx.scheduler.recovering.get(number)) {
         let (kind, act) = (state.planned.act.kind(), &state.planned.act);
         let reason = format!("the cluster is still recovering from {kind} {act}");

@@ -24,7 +24,7 @@ use plan::through_yaml::parse_entry;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::RoundContext;
+use super::ScenarioContext;
 use super::round::{ImpossibleStep, ScenarioRound};
 use super::trigger::TriggerListener;
 use crate::nemesis::FaultScheduler;
@@ -117,7 +117,7 @@ impl LiveScenario {
         cluster: &mut Cluster,
         scheduler: &mut FaultScheduler,
     ) -> Result<()> {
-        let cx = &mut RoundContext { cluster, scheduler };
+        let cx = &mut ScenarioContext { cluster, scheduler };
         if !self.round.faults.is_empty() {
             self.last_active = Instant::now();
         }
@@ -149,7 +149,7 @@ impl LiveScenario {
     ) -> Result<()> {
         self.record_sleep_step();
         // Record explicit `stop` steps, or a replay would let faults with a duration run to their end.
-        let cx = &mut RoundContext { cluster, scheduler };
+        let cx = &mut ScenarioContext { cluster, scheduler };
         self.stop(&self.labels(&|_| true), cx).await?;
         self.round.heal(cx).await
     }
@@ -164,7 +164,7 @@ impl LiveScenario {
     async fn advance_call(
         &mut self,
         call: &mut OpenCall,
-        cx: &mut RoundContext<'_>,
+        cx: &mut ScenarioContext<'_>,
     ) -> Result<CallState> {
         let step = call.step.clone();
         if let ScenarioStep::Stop(pattern) = &step {
@@ -198,7 +198,7 @@ impl LiveScenario {
     fn refresh_bindings(
         &self,
         call: &mut OpenCall,
-        cx: &RoundContext<'_>,
+        cx: &ScenarioContext<'_>,
     ) -> Result<Option<NodeBindings>, &'static str> {
         let is_needed = call.step.needs_leader();
         let is_useful_later = call.step.fault().is_some()
@@ -225,7 +225,7 @@ impl LiveScenario {
     }
 
     /// Appends a step that does not wait, and lets the round take it.
-    async fn take_step(&mut self, step: ScenarioStep, cx: &mut RoundContext<'_>) -> Result<()> {
+    async fn take_step(&mut self, step: ScenarioStep, cx: &mut ScenarioContext<'_>) -> Result<()> {
         self.save_log_offsets(cx.cluster);
         self.round.steps_mut().push(step.clone());
         self.round.take_step(&step, cx).await?;
