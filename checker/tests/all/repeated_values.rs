@@ -3,6 +3,7 @@
 
 use checker::certificate::verify;
 use checker::model::{FailedCas, Register};
+use checker::search::{Found, intervals, search};
 use checker::test_support::Parts;
 use checker::{
     Budget, Checker, Event, Finding, Function, History, Kind as Phase, Process, Value, Verdict,
@@ -31,7 +32,8 @@ fn parts(kind: Kind, history: &History, suspects: &[u32]) -> Parts {
 /// Compares the checker, backjumping alone, and the windows around random operations with the
 /// oracle. `SCHISM_TEST_SEEDS` sets the number of histories.
 fn agree(kind: Kind) {
-    let seeds = std::env::var("SCHISM_TEST_SEEDS").map_or(15_000, |it| it.parse().unwrap());
+    let seeds = std::env::var("SCHISM_TEST_SEEDS");
+    let seeds = seeds.map_or(quick_or_full(5_000, 15_000), |it| it.parse().unwrap());
     let (mut valid, mut found, mut invalid, mut refuted) = (0, 0, 0, 0);
     for seed in sample(0..seeds) {
         let rng = &mut rng(seed);
@@ -243,4 +245,26 @@ fn a_list_with_nil_is_not_explained_by_an_append_that_no_read_shows() {
         (0, Phase::Ok, Function::Read, reply),
     ]);
     assert_eq!(checker_of(Kind::Lists).check(&history).verdict(), Verdict::Invalid);
+}
+
+/// The write of 9 must come before the compare-and-set, which then needs the second write of 1.
+#[test]
+fn an_unanswered_write_of_the_current_value_can_hide_a_write_that_no_read_shows() {
+    let write = |process, phase, value| (process, phase, Function::Write, Value::Int(value));
+    let cas = |phase| (0, phase, Function::Cas, Value::Set(vec![1, 2]));
+    let history = record(vec![
+        write(0, Phase::Invoke, 1),
+        write(0, Phase::Ok, 1),
+        write(1, Phase::Invoke, 9),
+        write(2, Phase::Invoke, 1),
+        write(2, Phase::Info, 1),
+        cas(Phase::Invoke),
+        cas(Phase::Ok),
+        write(1, Phase::Ok, 9),
+        (0, Phase::Invoke, Function::Read, Value::Nil),
+        (0, Phase::Ok, Function::Read, Value::Int(2)),
+    ]);
+    let model = Register::default();
+    let calls = intervals(&model, history.ledger(), &[0, 1, 2, 3, 4]).unwrap();
+    assert_eq!(search(&model, &calls, &Budget::default()).0, Found::Order);
 }
