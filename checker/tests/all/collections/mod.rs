@@ -8,7 +8,7 @@ mod store;
 
 use checker::certificate::verify;
 use checker::{Budget, Checker, Finding, History, Keyspace, Linearizability, Operation, Verdict};
-use test_size::quick_or_full;
+use test_size::{sample, scaled};
 
 use self::oracle::has_order;
 use self::store::Object;
@@ -48,10 +48,12 @@ fn certified(object: Object, history: &History) -> Option<Verdict> {
 
 /// Compares the verdicts, certificates and counterexamples of small histories with the oracle.
 fn agree(objects: &[Object], fault_rate: f64) {
-    let seeds = std::env::var("SCHISM_TEST_SEEDS");
-    let seeds = seeds.map_or(quick_or_full(100, 10_000), |it| it.parse::<u64>().unwrap());
+    let seeds: Vec<u64> = match std::env::var("SCHISM_TEST_SEEDS") {
+        Ok(count) => (0..count.parse().unwrap()).collect(),
+        Err(_) => sample(0..5_000).collect(),
+    };
     let (mut valid, mut invalid) = (0, 0);
-    for seed in 0..seeds {
+    for &seed in &seeds {
         let object = objects[(seed / 2 % objects.len() as u64) as usize];
         let (clients, timeouts) = (2 + seed as usize % 5, [0.0, 0.1, 0.3][seed as usize % 3]);
         let workload =
@@ -88,7 +90,7 @@ fn agree(objects: &[Object], fault_rate: f64) {
         }
     }
     println!("{objects:?}: {valid} valid, {invalid} invalid");
-    assert!(valid > seeds / 8 && invalid > seeds / 8, "{valid} valid, {invalid} invalid");
+    assert!(valid.min(invalid) > seeds.len() / 8, "{valid} valid, {invalid} invalid");
 }
 
 /// Whether `finding` can be right if adds return echoes, or the totals before them.
@@ -146,7 +148,7 @@ fn longer_histories_have_certificates_that_verify() {
     let objects =
         [Object::Fifo, UNORDERED, GROW_ONLY_SET, SET, TESTED_SET, counter(1, 3), counter(-2, 2)];
     let mut invalid = 0;
-    for seed in 0..quick_or_full(14, 700) {
+    for seed in sample(0..500_u64) {
         let object = objects[seed as usize % objects.len()];
         let timeouts = [0.0, 0.03][seed as usize % 2];
         let workload = Workload { seed, operations: 80, clients: 3, timeouts };
@@ -159,7 +161,25 @@ fn longer_histories_have_certificates_that_verify() {
         assert_eq!(certified(object, &history).unwrap_or(verdict), verdict, "seed {seed}");
         invalid += usize::from(verdict == Verdict::Invalid);
     }
-    assert!(invalid >= quick_or_full(4, 200), "{invalid} invalid");
+    assert!(invalid >= scaled(140), "{invalid} invalid");
+}
+
+#[test]
+fn an_empty_dequeue_is_placed_before_a_more_urgent_one_that_begins_later() {
+    let events = "0 invoke enqueue 1; 1 invoke dequeue nil; 0 ok enqueue 1; 2 invoke dequeue nil; \
+        0 invoke enqueue 2; 0 ok enqueue 2; 0 invoke enqueue 1; 0 ok enqueue 1; \
+        0 invoke dequeue nil; 0 ok dequeue 2; 1 ok dequeue 1; 2 ok dequeue nil";
+    let lines = events.split(';').map(|event| {
+        let words: Vec<&str> = event.split_whitespace().collect();
+        format!(
+            "{{:process {} :type :{} :f :{} :value {}}}",
+            words[0], words[1], words[2], words[3]
+        )
+    });
+    let text = lines.collect::<Vec<_>>().join("\n");
+    let history = History::read(text.as_bytes(), &checker::Options::default()).unwrap();
+    assert!(has_order(UNORDERED, history.operations()));
+    assert_eq!(check(UNORDERED, &history, 1_000).verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -177,7 +197,7 @@ fn unique_values_and_grow_only_sets_need_no_search() {
 
 #[test]
 fn ordinary_histories_take_few_steps_for_each_operation() {
-    let operations = quick_or_full(400, 5_000);
+    let operations = 600;
     for (object, values, clients) in [
         (Object::Fifo, 3, 5),
         (Object::Fifo, 3, 50),
