@@ -166,8 +166,8 @@ impl Part {
             let writes = versions.unordered.iter().map(|it| UnorderedWrite::of(&versions.all[*it]));
             self.unordered.push((key, writes.collect()));
         }
-        if let Some(register) = versions.register {
-            let ((repeated, reads), initial) = (*register, versions.all[0].value);
+        if let Some(repeated) = versions.repeated {
+            let (repeated, reads, initial) = (*repeated, versions.ambiguous, versions.all[0].value);
             let writes = versions.all[1..].iter().map(UnorderedWrite::of).collect();
             self.registers.push((key, AmbiguousRegister { initial, repeated, writes, reads }));
         }

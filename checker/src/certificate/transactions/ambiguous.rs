@@ -128,7 +128,7 @@ impl<'h> Recorded<'h> {
                     any.iter().flatten().filter_map(|it| Some((commit(*key, *it)?, *it))).collect()
                 });
                 let seen = match named.get(&(*line, *position)) {
-                    Some(writer) => writer.and_then(|it| writes.get(commits.get(&it)?)),
+                    Some(source) => source.and_then(|it| writes.get(commits.get(&it)?)),
                     None => writes.range(..start).next_back().map(|(_, write)| write),
                 };
                 let is_own = |write: Id| self.writers[&(*key, write)] == *line;

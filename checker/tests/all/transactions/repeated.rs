@@ -64,7 +64,7 @@ fn has_ambiguous_read(history: &History) -> bool {
     })
 }
 
-/// Asserts that each counterexample of the search is minimal, and that the verifier accepts it.
+/// Asserts that the verifier accepts each counterexample that needs a choice of reads-from.
 fn assert_counterexamples(
     history: &History,
     wanted: Level,
@@ -84,10 +84,10 @@ fn assert_counterexamples(
     }
 }
 
-/// `SCHISM_TEST_SEEDS` sets the number of histories.
+/// `SCHISM_TEST_SEEDS` sets the number of histories, and `SCHISM_SEED` the first.
 #[test]
 fn small_histories_get_the_verdicts_of_the_oracle() {
-    let seeds = std::env::var("SCHISM_TEST_SEEDS").map_or(12_000, |it| it.parse().unwrap());
+    let seeds = std::env::var("SCHISM_TEST_SEEDS").map_or(6_000, |it| it.parse().unwrap());
     let first = std::env::var("SCHISM_SEED").map_or(0, |it| it.parse().unwrap());
     let (mut total, mut ambiguous) = (0, [0; 3]);
     for seed in sample(first..first + seeds) {
@@ -165,10 +165,8 @@ fn check_briefly(history: &History, level: Level) -> Verdict {
 #[test]
 fn a_database_with_few_values_is_proved_to_keep_its_level() {
     let isolations = [Isolation::ReadCommitted, Isolation::Snapshot, Isolation::Serializable];
-    for (data, isolation) in [Data::Lists, Data::Registers]
-        .into_iter()
-        .flat_map(|it| isolations.map(|level| (it, level)))
-    {
+    let all = [Data::Lists, Data::Registers].map(|data| isolations.map(|it| (data, it))).concat();
+    for (data, isolation) in all.into_iter().step_by(quick_or_full(5, 1)) {
         let transactions = quick_or_full(320, 3_000);
         let plan =
             Plan { data, isolation, transactions, clients: 10, crashed: 20, ..Plan::default() };

@@ -105,7 +105,7 @@ impl Search<'_> {
                 let level = self.solver.level();
                 match result {
                     Ok(choice) => {
-                        self.chosen.extend(choice.map(|choice| Made { choice, index, level }))
+                        self.chosen.extend(choice.map(|choice| Made { choice, index, level }));
                     }
                     Err(Interrupt::Backtracked) => continue 'restart,
                     Err(end) => return Err(end),

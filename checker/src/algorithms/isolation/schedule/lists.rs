@@ -109,7 +109,7 @@ impl<'a> Search<'a> {
 
     /// Puts the appenders of `list` that are not in its complete `chain` behind those that are.
     fn add_unseen(&mut self, list: &AmbiguousList, chain: &[Choice]) -> Result<(), Interrupt> {
-        let last = chain[chain.len() - 1];
+        let latest = chain[chain.len() - 1];
         let mut seen: Vec<Txn> = chain.iter().map(|choice| choice.writer).collect();
         seen.sort_unstable();
         for appender in list.appenders.iter().filter(|it| seen.binary_search(&it.txn).is_err()) {
@@ -118,10 +118,10 @@ impl<'a> Search<'a> {
             let covering = (0..list.elements.len()).filter(fits);
             let covering =
                 covering.map(|at| chain[chain.partition_point(|it| it.end <= at)].literal);
-            let mut conditions: Vec<Literal> = covering.chain([last.literal]).collect();
+            let mut conditions: Vec<Literal> = covering.chain([latest.literal]).collect();
             conditions.dedup();
             self.solver.order.work += list.elements.len();
-            self.follow(list, Some(last), appender, last.end, &conditions)?;
+            self.follow(list, Some(latest), appender, latest.end, &conditions)?;
         }
         Ok(())
     }

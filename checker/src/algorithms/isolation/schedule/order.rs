@@ -217,7 +217,8 @@ impl<'g> Order<'g> {
     fn relabel(&mut self, mut left: Vertex, mut right: Vertex, mut count: u64) {
         let mut needed = 1;
         while (self.label(right) - self.label(left)) / (count + 1) < needed {
-            for _ in 0..count {
+            let steps = count;
+            for _ in 0..steps {
                 let wider = (self.places[left as usize].previous, self.places[right as usize].next);
                 count += u64::from(wider.0 != left) + u64::from(wider.1 != right);
                 (left, right) = wider;

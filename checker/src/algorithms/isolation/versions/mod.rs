@@ -98,8 +98,10 @@ pub(super) struct Versions {
     pub(super) reads: Vec<(Access, usize)>,
     /// The reads that name no version, because several writes could explain them.
     pub(super) omitted: Vec<Access>,
-    /// For a register with such reads, its writes, and these reads, each with whether its transaction writes.
-    pub(super) register: Option<Box<(Repeated, Vec<(Access, bool)>)>>,
+    /// For a register with such reads, its writes.
+    pub(super) repeated: Option<Box<Repeated>>,
+    /// Those of its reads that only known writes explain, each with whether its transaction writes it.
+    pub(super) ambiguous: Vec<(Access, bool)>,
     /// For a list with such reads, what they show, unless that rules out read committed.
     pub(super) list: Option<Box<AmbiguousList>>,
     /// Whether such a read of a list may show elements that were rolled back.

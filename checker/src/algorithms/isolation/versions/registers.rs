@@ -30,8 +30,6 @@ struct Register<'a> {
     writes: Writes,
     /// Built for the first read that several writes could explain.
     repeated: Option<Repeated>,
-    /// The ambiguous reads, each with whether its transaction writes the register.
-    ambiguous: Vec<(Access, bool)>,
     versions: Versions,
     /// Each transaction with a version that it read or wrote, except the initial one.
     uses: Vec<(Txn, usize)>,
@@ -40,8 +38,7 @@ struct Register<'a> {
 /// Infers the versions of the register `key`.
 pub(super) fn infer(table: &Table<'_>, key: &Key, needs_anti_dependencies: bool) -> Versions {
     let (writes, versions) = (Writes::of(table, key), Versions::default());
-    let (ambiguous, uses) = (Vec::new(), Vec::new());
-    let mut register = Register { table, key, writes, repeated: None, ambiguous, versions, uses };
+    let mut register = Register { table, key, writes, repeated: None, versions, uses: Vec::new() };
     register.versions.reads.reserve(key.accesses.len() - register.writes.all.len());
     register.add_versions();
     if needs_anti_dependencies {
@@ -65,9 +62,8 @@ pub(super) fn infer(table: &Table<'_>, key: &Key, needs_anti_dependencies: bool)
             register.order_by_real_time();
         }
     }
-    let Register { mut versions, repeated, ambiguous, .. } = register;
-    versions.register =
-        repeated.filter(|_| !ambiguous.is_empty()).map(|it| Box::new((it, ambiguous)));
+    let Register { mut versions, repeated, .. } = register;
+    versions.repeated = repeated.filter(|_| !versions.ambiguous.is_empty()).map(Box::new);
     // Of several bases for one pair, the one that needs the least is kept.
     let all = &mut versions.successions;
     all.sort_by_key(|it| (it.earlier, it.later, it.basis.order(), !it.basis.orders_writers()));
@@ -114,7 +110,7 @@ impl Register<'_> {
         if self.versions.omitted.len() > omitted {
             let reads = self.versions.omitted[omitted..].iter();
             let reads = reads.filter(|it| self.key.maybe_initial.binary_search(&it.value).is_err());
-            self.ambiguous.extend(reads.map(|read| (*read, written.is_some())));
+            self.versions.ambiguous.extend(reads.map(|read| (*read, written.is_some())));
             self.compare_values(steps);
         }
     }

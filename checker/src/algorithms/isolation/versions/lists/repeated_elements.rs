@@ -8,7 +8,7 @@ use hashbrown::HashMap;
 use super::{List, Read, longest};
 use crate::algorithms::isolation::ambiguity::{AmbiguousList, Appender, ListRead};
 use crate::algorithms::isolation::misread::{Misread, MisreadKind};
-use crate::algorithms::isolation::table::{Key, Txn, Unwritten};
+use crate::algorithms::isolation::table::{Access, Key, Txn, Unwritten};
 use crate::ledger::Datum;
 use crate::level::Isolation;
 
@@ -98,7 +98,7 @@ impl<'a> List<'a> {
         }
         let reads = reads.iter().map(|read| {
             let own = read.own(true).count();
-            let is_updater = read.steps.iter().any(|step| step.is_write());
+            let is_updater = read.steps.iter().any(Access::is_write);
             ListRead { access: *read.access, base: read.elements.len() - own, own, is_updater }
         });
         AmbiguousList::of(elements.to_vec(), appenders, reads.collect(), repeated)
