@@ -111,7 +111,15 @@ impl<'a> Sources<'a> {
 
     fn elements(&self, read: &Access) -> Option<Seen> {
         let elements = &self.table.ledger.words().members(read.value)?[self.initial_length..];
-        let append = |element| self.writes.get(element).map(|all| all[0]).or(self.unwritten());
+        // Further occurrences of an element with one append that did not fail are its failed appends.
+        let mut counts = BTreeMap::<Datum, usize>::new();
+        let append = |element: &Datum| {
+            let Some(all) = self.writes.get(element) else { return self.unwritten() };
+            let has_failed = all.len() > 1 && !self.is_repeated(*element);
+            let count =
+                has_failed.then(|| *counts.entry(*element).and_modify(|it| *it += 1).or_default());
+            Some(*count.and_then(|count| all.get(count)).unwrap_or(&all[0]))
+        };
         let appends = elements.iter().filter_map(append).collect();
         if !elements.iter().any(|element| self.is_repeated(*element)) {
             return Some(Seen::Exactly(appends));

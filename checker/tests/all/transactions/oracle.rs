@@ -151,7 +151,10 @@ impl<'h> Oracle<'h> {
         let reads = || (0..own.steps.len()).filter(|index| own.steps[*index].written.is_none());
         let explains = |view: u32, index: usize| {
             let visible = (0..at).filter(|other| view >> other & 1 == 1).map(|other| order[other]);
-            self.sees(own, index, &visible.collect::<Vec<_>>())
+            // A list shows its first appends. With repeated elements, later ones could have the same values.
+            let writers = (0..at).filter(|it| order[*it].writes(own.steps[index].key).count() > 0);
+            let is_prefix = writers.map(|other| view >> other & 1 == 0).is_sorted();
+            (is_prefix || !self.has_lists) && self.sees(own, index, &visible.collect::<Vec<_>>())
         };
         let keeps_axioms = |view: &u32| {
             (0..at).all(|other| {

@@ -142,7 +142,16 @@ fn repeated_elements_and_deletes_are_decided() {
     let verdict = |transactions| certified(&history(transactions), Level::STRICT_SERIALIZABLE);
     assert_eq!(verdict(&["ax1", "ax1", "rx11"]), Verdict::Valid);
     assert_eq!(verdict(&["ax1", "ax1", "rx111"]), Verdict::Invalid);
+    assert_eq!(verdict(&["ax2", "ax2", "ax1 rx12"]), Verdict::Invalid);
     assert_eq!(verdict(&["wx1", "wx", "|", "gx", "|", "gx1"]), Verdict::Invalid);
+}
+
+#[test]
+fn an_element_that_a_failed_transaction_also_appended_is_no_duplicate() {
+    let retried = history(&["fail ax1", "ax1", "rx11"]);
+    assert_eq!(judge(&retried, level("read-uncommitted")).verdict(), Verdict::Unknown);
+    assert!(verified(&retried, level("read-uncommitted"), invalid(&[1, 2, 3])).is_err());
+    assert_eq!(certified(&retried, level("read-committed")), Verdict::Invalid);
 }
 
 #[test]

@@ -64,7 +64,7 @@ pub(super) enum Schedule {
 pub(super) struct Execution {
     /// In a split view each transaction stands twice: for its start and for its commit.
     pub(super) txns: Vec<Txn>,
-    /// For ambiguous reads of registers that need not return the latest write: the reader, the step, and the
+    /// For ambiguous reads of registers, if their sources decide what is visible: the reader, the step, and the
     /// writer unless it is the initial version.
     pub(super) sources: Vec<(Txn, u16, Option<Txn>)>,
 }
@@ -136,8 +136,9 @@ fn search_view(
         .update(|it| it + search.solver.order.work + SETUP_STEPS_PER_VERTEX * view.len() as usize);
     match result {
         Ok(()) => {
-            let (txns, sources) = (search.solver.order.transactions(), search.chosen_sources());
-            Schedule::Found(Execution { txns, sources })
+            let is_visible = isolation.implies(Isolation::MonotonicAtomicView);
+            let sources = if is_visible { search.chosen_sources() } else { Vec::new() };
+            Schedule::Found(Execution { txns: search.solver.order.transactions(), sources })
         }
         Err(Interrupt::Refuted(conflict)) => search.proof(conflict),
         Err(Interrupt::Spent | Interrupt::Backtracked) => Schedule::Undecided,

@@ -109,9 +109,13 @@ fn longest<'r, 'a>(reads: &'r [Read<'a>]) -> Option<&'r Read<'a>> {
 }
 
 impl List<'_> {
-    /// Whether an element of `read` was appended several times.
+    /// Whether an element of `read` was appended several times. Failed appends count only if it takes them to
+    /// explain how often the element occurs.
     fn is_ambiguous(&self, read: &Read<'_>) -> bool {
-        self.appends.has_repeats() && read.elements.iter().any(|it| self.appends.is_repeated(*it))
+        let mut seen = HashSet::new();
+        let mut several = read.elements.iter().filter(|it| self.appends.has_several(**it));
+        self.appends.has_repeats()
+            && several.any(|it| self.appends.is_repeated(*it) || !seen.insert(it))
     }
 
     /// Whether `read` ends with what its transaction has appended so far. Reports it if not.
@@ -119,9 +123,9 @@ impl List<'_> {
         let elements = read.elements.iter().rev().copied().map(Some).chain([None]);
         let missing = read.own(true).rev().zip(elements).find(|(own, it)| Some(*own) != *it);
         if let Some((own, instead)) = missing {
-            let writer = instead.and_then(|it| self.appends.find(it)).map(|it| it.access.txn);
+            let appends = instead.into_iter().flat_map(|it| self.appends.find_all(it));
             let misread = read.misread(MisreadKind::Internal).about(own, Datum::Nil);
-            self.versions.report(misread.with(writer));
+            self.versions.report(misread.with(appends.map(|it| it.access.txn)));
         }
         missing.is_none()
     }

@@ -74,6 +74,11 @@ impl Writes {
         !self.repeated.is_empty()
     }
 
+    /// Whether `value` has several writes, of which any may have failed.
+    pub(super) fn has_several(&self, value: Datum) -> bool {
+        self.repeated.contains_key(&value)
+    }
+
     /// Whether `value` has several writes that did not fail.
     pub(super) fn is_repeated(&self, value: Datum) -> bool {
         self.repeated.get(&value).is_some_and(|indexes| !self.all[indexes[1]].has_failed)

@@ -58,7 +58,7 @@ impl<'a> List<'a> {
     /// Whether `read` has no repeated element more often than it was appended. Reports it if not.
     fn has_enough_appends(&mut self, read: &Read<'_>) -> bool {
         let mut counts = HashMap::<Datum, usize>::new();
-        for &element in read.elements.iter().filter(|it| self.appends.is_repeated(**it)) {
+        for &element in read.elements.iter().filter(|it| self.appends.has_several(**it)) {
             let count = counts.entry(element).or_default();
             let append = self.appends.find_nth(element, *count);
             if append.is_none_or(|it| it.has_failed) {
@@ -75,7 +75,7 @@ impl<'a> List<'a> {
     /// Adds to the misreads from index `first` on all writers of the repeated elements that they are about.
     fn add_all_writers(&mut self, first: usize) {
         for misread in &mut self.versions.misreads[first..] {
-            for value in misread.values.into_iter().filter(|it| self.appends.is_repeated(*it)) {
+            for value in misread.values.into_iter().filter(|it| self.appends.has_several(*it)) {
                 misread.others.extend(self.appends.find_all(value).map(|it| it.access.txn));
             }
         }
