@@ -171,9 +171,10 @@ impl Model {
         };
         let steps = (0..rng.random_range(1..=4)).map(|step| {
             let key = first_key + rng.random_range(0..keys);
-            match rng.random() {
-                true => json!([update, key, shape.value(4 * id + step, rng)]),
-                false => json!(["r", key, null]),
+            if rng.random() {
+                json!([update, key, shape.value(4 * id + step, rng)])
+            } else {
+                json!(["r", key, null])
             }
         });
         steps.collect()

@@ -42,8 +42,12 @@ pub(crate) fn compile<'a>(
         elifs += usize::from(matches!(token, Token::Ident("elif")));
         match token {
             Token::VariableStart | Token::BlockStart | Token::TemplateData(_) => tag_tokens = 0,
-            Token::VariableEnd | Token::BlockEnd | Token::Comma => {}
-            Token::Str(_) | Token::String(_) | Token::Int(_) => {}
+            Token::VariableEnd
+            | Token::BlockEnd
+            | Token::Comma
+            | Token::Str(_)
+            | Token::String(_)
+            | Token::Int(_) => {}
             _ => tag_tokens += 1,
         }
         if tag_tokens > TAG_TOKENS_MAX || elifs > ELIFS_MAX {

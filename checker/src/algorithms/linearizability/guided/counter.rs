@@ -122,7 +122,7 @@ fn plan<C: Copy + Into<FetchAndAdd>>(intervals: &[Interval<C>]) -> (Box<dyn Plan
     let widths = calls.iter().filter_map(|call| call.found).map(|(low, high)| high - low);
     let indeterminate = prefix.ops().iter().filter(|op| !op.is_certain()).count();
     let mut planner = CounterPlanner {
-        scarcity: (4 * intervals.len() / indeterminate.max(1)).min(500) as i64,
+        scarcity: (4 * intervals.len() as u64 / indeterminate.max(1) as u64).min(500).cast_signed(),
         first_result: calls.partition_point(|call| call.found.is_none()) as u32,
         tolerance: widths.fold(0, i128::max),
         calls,
@@ -327,7 +327,7 @@ impl Planner for CounterPlanner {
         for (ceilings, cell) in self.ceilings.iter().zip(LOWEST) {
             let rest = &ceilings[prefix.cell(cell) as usize..];
             let placed = rest.iter().take_while(|(_, index)| prefix.is_placed(*index)).count();
-            prefix.set_cell(cell, prefix.cell(cell) + placed as i64);
+            prefix.set_cell(cell, prefix.cell(cell) + (placed as u64).cast_signed());
         }
     }
 }

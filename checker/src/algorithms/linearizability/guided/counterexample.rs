@@ -89,6 +89,7 @@ impl<M: Explained<Call: Guided>> Shrinker<'_, M> {
     }
 
     /// Leaves out as many reads and whole values as possible.
+    #[expect(clippy::needless_pass_by_value, reason = "it has the signature of `by_time`")]
     fn by_values(&mut self, whole: Vec<Interval<M::Call>>) -> Vec<Interval<M::Call>> {
         let (mut groups, mut of_value) = (Vec::<Vec<usize>>::new(), HashMap::new());
         for (index, Interval { call, .. }) in whole.iter().enumerate() {

@@ -131,8 +131,8 @@ impl QueuePlanner {
             let mut least = i64::MAX;
             for (earlier, op) in dequeues.iter().enumerate().rev() {
                 let enqueued = prefix.begun(op.kind - self.values, op.returned);
-                let dequeued = earlier as u32 + 1;
-                least = least.min(i64::from(enqueued.end - enqueued.start) - i64::from(dequeued));
+                let removed = earlier as u32 + 1;
+                least = least.min(i64::from(enqueued.end - enqueued.start) - i64::from(removed));
                 spare_copies[op.index as usize] = least;
             }
         }

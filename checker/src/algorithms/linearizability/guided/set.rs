@@ -245,7 +245,7 @@ impl Planner for SetPlanner {
         for (read, urgent, needed, ready) in candidates {
             // Prefers a read that is near the current content, near the due read, and short.
             let detour = difference(self.content(due_read), self.content(read)).len();
-            let distance = (600 * needed.len() + 80 * detour) as i64
+            let distance = ((600 * needed.len() + 80 * detour) as u64).cast_signed()
                 + prefix.delay(read.invoked, urgent.returned) / 3;
             let lines = expiring.iter().chain([&due_read]).map(|op| op.returned).enumerate();
             for (expired, line) in lines.filter(|(_, line)| ready < *line) {
