@@ -14,7 +14,8 @@
 //! they were due (`register.fault.pause`, `register.fault.none`). HdrHistogram's tools read the lines without a tag unless they are told another one.
 //! Values are nanoseconds with three significant digits. `Interval_Max` is in milliseconds, as is the output of
 //! HdrHistogram's tools, because they also divide by a million. In an open loop, latencies count from when an operation
-//! was due. Timed-out and shed operations are included as [`estimates`], also tagged `register.estimated`.
+//! was due. Timed-out and shed operations are included as [`estimates`], also tagged `register.estimated`. The final
+//! reads are left out.
 //!
 //! Source: HistogramLogWriter of HdrHistogram (Gil Tene), log format 1.3.
 

@@ -46,7 +46,7 @@ pub fn reports_no_reply(error: &str) -> bool {
 impl Unmeasured {
     /// Counts the operations of a run with these `estimates`.
     pub(crate) fn of_history(history: &History, estimates: &[Sample<'_>]) -> Unmeasured {
-        let calls = history.operation_refs().filter(|it| it.is_coordinated());
+        let calls = of_load(history).filter(|it| it.is_coordinated());
         let add = |sum: u64, sample: &Sample<'_>| sum.saturating_add(sample.count);
         Unmeasured {
             estimated: estimates.iter().fold(0, add),
@@ -76,9 +76,15 @@ pub(crate) struct Sample<'h> {
     pub(crate) basis: Basis,
 }
 
-/// Returns the latencies of the operations that ended `ok`.
+/// Returns the operations before the final reads. Those are pipelined, so their times are no latencies of the server.
+pub(crate) fn of_load(history: &History) -> impl Iterator<Item = OperationRef<'_>> {
+    let end = history.start_of_final_reads().unwrap_or(u64::MAX);
+    history.operation_refs().filter(move |it| it.began() < end)
+}
+
+/// Returns the latencies of the load's operations that ended `ok`.
 pub(crate) fn measured(history: &History) -> impl Iterator<Item = Sample<'_>> {
-    history.operation_refs().filter_map(|it| Some(Sample::of(it, latency(it)?, Basis::Measured)))
+    of_load(history).filter_map(|it| Some(Sample::of(it, latency(it)?, Basis::Measured)))
 }
 
 /// Returns estimates for the operations of a run that got no reply or were shed.
@@ -118,7 +124,7 @@ pub(crate) fn of_history(history: &History) -> Vec<Sample<'_>> {
 /// Returns each unanswered operation, with the time of the last timeout of its stall.
 fn stalled(history: &History) -> Vec<(OperationRef<'_>, u64)> {
     let ended = |operation: OperationRef<'_>| operation.ended().unwrap_or(u64::MAX);
-    let mut calls: Vec<_> = history.operation_refs().filter(|it| it.is_coordinated()).collect();
+    let mut calls: Vec<_> = of_load(history).filter(|it| it.is_coordinated()).collect();
     calls.sort_by_key(|it| ended(*it));
     let mut last_timeouts = BTreeMap::new();
     let mut stalled = Vec::new();

@@ -24,7 +24,7 @@ use crate::run::phrases;
 use crate::run::run_info::RunInfo;
 use crate::run::symptom::Symptom;
 use crate::run::under_faults::under_faults;
-use crate::run::{load, not_checked};
+use crate::run::{estimates, load, not_checked};
 use crate::text::wording;
 
 /// The summary of a run.
@@ -44,7 +44,7 @@ pub struct Summary {
     pub phases: Vec<PhaseSummary>,
     /// Each workload and each of its functions, by name.
     pub workloads: BTreeMap<String, WorkloadSummary>,
-    /// Latencies of all operations that ended `ok`.
+    /// Latencies of all operations that ended `ok`, except the final reads.
     pub latency_us: Option<Quantiles>,
     /// Each fault with its evidence.
     pub faults: Vec<FaultWindow>,
@@ -171,7 +171,7 @@ impl Summary {
     pub fn new(info: &RunInfo, history: &History, findings: &[Finding]) -> Summary {
         let last = windows::last_moment(history);
         let operations = counts(history.operation_refs());
-        let mut latencies: Vec<u64> = history.operation_refs().filter_map(latency).collect();
+        let mut latencies: Vec<u64> = estimates::of_load(history).filter_map(latency).collect();
         Summary {
             run: info.clone(),
             verdict: Verdict::worst(findings.iter().map(Finding::verdict)),

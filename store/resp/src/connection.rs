@@ -106,7 +106,8 @@ impl Connection {
         if std::mem::replace(&mut self.broken, true) {
             return Err(RequestError::Unsent(ErrorKind::NotConnected));
         }
-        if self.ahead.is_empty() {
+        let was_queued = !self.ahead.is_empty();
+        if !was_queued {
             for request in requests {
                 self.stream.queue(request.as_ref());
             }
@@ -118,7 +119,9 @@ impl Connection {
             let reply = self.reply_before(deadline).await.ok_or(RequestError::Timeout)?;
             receive(reply.map_err(|error| match error.kind() {
                 ErrorKind::InvalidData => RequestError::Garbled(error.to_string()),
-                kind if self.stream.unsent_bytes() == queued => RequestError::Unsent(kind),
+                kind if !was_queued && self.stream.unsent_bytes() == queued => {
+                    RequestError::Unsent(kind)
+                }
                 kind => RequestError::Lost(kind),
             })?);
         }

@@ -33,8 +33,8 @@ use crate::lock;
 const LANES: u32 = 4;
 /// How long reads are retried on a node that is believed to be a follower (not the leader), once it has rejected one.
 const FOLLOWER_TIMEOUT: Duration = Duration::from_millis(300);
-/// The error of the reads in a batch that follow the one with which the connection became unusable.
-const BATCH_CUT_SHORT: &str = "no reply, because an earlier read ended the connection";
+/// The error of the other reads in a batch in which the connection became unusable.
+const BATCH_CUT_SHORT: &str = "no reliable reply, because another read ended the connection";
 
 /// The parameters of final reads, which [`FinalReads::run`] executes.
 pub struct FinalReads {
@@ -226,12 +226,22 @@ impl Lane<'_> {
     ) -> Result<()> {
         // The first `invoke` sends all reads, so all are recorded before it.
         let invoked = reads.map(|read| Ok((self.record_invocation(&read)?, read)));
-        for (mut event, read) in invoked.collect::<Result<Vec<_>>>()? {
-            let completion = if client.is_usable() {
-                client.invoke(&read).await
-            } else {
-                Completion::Fail(BATCH_CUT_SHORT.to_owned())
-            };
+        let invoked = invoked.collect::<Result<Vec<_>>>()?;
+        let cut_short = || Completion::Fail(BATCH_CUT_SHORT.to_owned());
+        let mut completions = Vec::new();
+        for (_, read) in &invoked {
+            completions.push(client.invoke(read).await);
+            if !client.is_usable() {
+                // Replies are matched by position. If one was missing or extra, the others may belong to other keys.
+                let failure = completions.pop().filter(|last| !matches!(last, Completion::Ok(..)));
+                completions.fill_with(cut_short);
+                completions.extend(failure);
+
+                break;
+            }
+        }
+        completions.resize_with(invoked.len(), cut_short);
+        for ((mut event, read), completion) in invoked.into_iter().zip(completions) {
             self.record_completion(&mut event, completion)?;
             client.fatal_error().cloned().map_or(Ok(()), Err)?;
             if event.kind == Kind::Ok {
@@ -403,6 +413,21 @@ mod tests {
         let tape = Tape::new();
         assert_eq!(reads(fake, &tape, 400, &[1]).run().await.unwrap().len(), 1);
         assert_eq!(failed_keys(&tape), ["register:200"]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_replies_of_a_batch_that_lost_one_are_not_believed() {
+        // The reply to the 200th read is dropped, so the next ones belong to other keys until a read times out.
+        let asked = AtomicUsize::new(0);
+        let fake = Fake::new(move |_, _| match asked.fetch_add(1, Ordering::Relaxed) {
+            200 | 201 => (Completion::Ok(Value::Int(-1), None), true),
+            202 => (Completion::Fail("no reply in time".into()), false),
+            _ => ok(),
+        });
+        let tape = Tape::new();
+        assert_eq!(reads(fake, &tape, 400, &[1]).run().await.unwrap(), []);
+        assert_eq!(failed_keys(&tape), [""; 0]);
+        assert!(tape.events().iter().all(|event| event.value != Value::Int(-1)));
     }
 
     #[tokio::test(start_paused = true)]
