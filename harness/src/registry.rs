@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use plan::fault::FaultKind;
-use plan::registry;
-use plan::registry::{BuiltIns, Registry};
+use plan::registry::{self, BuiltIns, Registry};
 use plan::targets::Target;
 use run::nemesis::fault::{SCENARIO, kind};
 

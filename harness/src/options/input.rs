@@ -39,7 +39,6 @@ pub(crate) fn load_suite(name: &str) -> Result<Suite, Failure> {
     load_suite_with(name, &VariableValues::new())
 }
 
-/// Loads a suite with `values` in place of the defaults of its variables.
 pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Suite, Failure> {
     let embedded = EmbeddedSuite::named(name).map(|embedded| embedded.text.to_owned());
     let wrong_kind = |kind: &str, command: &str| {

@@ -31,7 +31,6 @@ pub(crate) struct SearchOptions {
 }
 
 impl SearchOptions {
-    /// Creates the directory `--runs` and the executor of the runs, and returns the settings of the search over seeds.
     pub(crate) fn start(&self, reporter: &mut Reporter) -> Result<SeedSearch, Failure> {
         Ok(SeedSearch {
             seeds: self.execution.seeds(),

@@ -24,7 +24,6 @@ pub(crate) fn plan_yaml(plan: &Plan) -> Result<String, Failure> {
     plan::references::to_yaml(plan).context("failed to write the plan").map_err(Failure::harness)
 }
 
-/// Creates a new run directory, and writes the plan into it.
 pub(crate) fn create_run_dir(
     plan: &Plan,
     runs: &Path,

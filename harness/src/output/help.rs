@@ -42,7 +42,6 @@ pub(crate) fn group_subcommands(root: Command) -> Command {
     root.help_template(template)
 }
 
-/// Returns a list of all faults with one sentence each, for `schism run --help`.
 pub(crate) fn fault_summary() -> String {
     let line = |fault: &FaultKind| {
         let first_sentence = fault.info.about.split('.').next().unwrap_or_default();
@@ -52,7 +51,6 @@ pub(crate) fn fault_summary() -> String {
     format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
 }
 
-/// Returns the path of the installed `README.md`, or else a hint on where to find it.
 pub(crate) fn manual_location() -> String {
     let program = std::env::current_exe().unwrap_or_default();
     let program_dir = program.parent().unwrap_or(&program);

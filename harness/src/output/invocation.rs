@@ -44,18 +44,14 @@ pub(crate) fn format_assignment(name: &str, value: &str) -> String {
     format!("{name}={}", secrets::with_references(name, value))
 }
 
-/// Quotes each argument for a shell, and joins them with spaces.
 pub(crate) fn quote(args: impl Iterator<Item = OsString>) -> String {
     let mut quoted = args.map(|arg| {
         let arg = arg.to_string_lossy();
         // `shlex` would quote a comma, but shells do not need that, and lists are easier to read without quotes.
         let is_plain =
             arg.split(',').all(|item| shlex::try_quote(item).is_ok_and(|same| same == item));
-        if is_plain {
-            arg.to_string()
-        } else {
-            shlex::try_quote(&arg).unwrap_or_default().into_owned()
-        }
+        let word = if is_plain { arg.clone() } else { shlex::try_quote(&arg).unwrap_or_default() };
+        word.into_owned()
     });
     quoted.join(" ")
 }

@@ -26,11 +26,8 @@ pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
         // `story` says what the bug does wrong, and `source` names a real store or a paper in which it appears.
         print_text(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;
     }
-    match arguments.bug.and_then(|bug| EmbeddedSuite::named(bug.name())) {
-        Some(suite) => {
-            print_text(&format!("ci/suites/bugs/{}.yaml:\n\n{}", suite.name, suite.text))
-        }
-        None => print_text(USAGE_HINT),
-    }?;
-    Ok(0)
+    let suite = arguments.bug.and_then(|bug| EmbeddedSuite::named(bug.name()));
+    let listing =
+        suite.map(|suite| format!("ci/suites/bugs/{}.yaml:\n\n{}", suite.name, suite.text));
+    print_text(listing.as_deref().unwrap_or(USAGE_HINT)).map(|()| 0)
 }

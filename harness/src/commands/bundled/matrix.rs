@@ -63,8 +63,8 @@ pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
 fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
     let matrix = read_table(arguments).map_err(Failure::usage)?;
     let MatrixArguments { row: rows, column: columns, .. } = arguments;
-    require_headings_exist(rows, &matrix.configurations, "row")?;
-    require_headings_exist(columns, &matrix.faults, "column")?;
+    require_known(rows, &matrix.configurations, "row")?;
+    require_known(columns, &matrix.faults, "column")?;
     let selects = |names: &[String], name: &String| names.is_empty() || names.contains(name);
     let is_selected =
         |cell: &Cell| selects(rows, &cell.configuration) && selects(columns, &cell.fault);
@@ -121,13 +121,9 @@ fn read_table(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
     Table::parse(&name, &text)?.to_predicted_grid()
 }
 
-fn require_headings_exist(
-    requested: &[String],
-    headings: &[Heading],
-    kind: &str,
-) -> Result<(), Failure> {
+fn require_known(names: &[String], headings: &[Heading], kind: &str) -> Result<(), Failure> {
     let known: Vec<&str> = headings.iter().map(|heading| heading.name.as_str()).collect();
-    if let Some(name) = requested.iter().find(|name| !known.contains(&name.as_str())) {
+    if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
         let known = known.join(", ");
         bail_usage!("there is no {kind} `{name}`; available: {known}\nhelp: {UPGRADE_HELP}");
     }

@@ -52,11 +52,8 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
     let checked_scope = search.executor.scope(); // What the runs have and have not checked.
     for row in &rows {
         let case = reporter.new_case(/* suite */ "", &row.bug.to_string(), row.verdict());
-        reporter.add(Run {
-            message: row.summary(),
-            directory: Some(search.runs_dir.clone()),
-            ..case
-        });
+        let directory = Some(search.runs_dir.clone());
+        reporter.add(Run { message: row.summary(), directory, ..case });
     }
     let table = format_table(&rows);
     reporter.add_summary_case(/* suite */ "", &table, &checked_scope);

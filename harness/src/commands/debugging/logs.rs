@@ -103,13 +103,11 @@ pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
         _ => OutputFormat::Json,
     };
     let mut out = BufWriter::new(io::stdout().lock());
-    match events.write(&filter, format, &mut out).and_then(|()| out.flush()) {
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(0),
-        result => result
-            .map(|()| 0)
-            .context("failed to write to standard output")
-            .map_err(Failure::harness),
-    }
+    let written = match events.write(&filter, format, &mut out).and_then(|()| out.flush()) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        result => result.context("failed to write to standard output"),
+    };
+    written.map(|()| 0).map_err(Failure::harness)
 }
 
 impl LogsArguments {

@@ -55,7 +55,6 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     arguments.result.with_reporter("report", command)
 }
 
-/// Checks the recorded history again, rewrites all reports, and returns the verdict.
 fn report_history(
     recorded: &RecordedRun,
     scanner: &results::artifact::SecretScanner,

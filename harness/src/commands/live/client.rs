@@ -46,10 +46,6 @@ pub(super) struct ControlClient {
 }
 
 impl ControlClient {
-    pub(super) fn call(&self, request: &ControlRequest) -> Result<ControlAnswer, Failure> {
-        self.receive(&self.send(request)?)
-    }
-
     /// Sends `request`, and returns the connection for the reply. A cluster that is starting replies when it is ready.
     pub(super) fn send(&self, request: &ControlRequest) -> Result<UnixStream, Failure> {
         let request = serde_json::to_string(request).map_err(Failure::harness)?;

@@ -86,7 +86,7 @@ fn send_request(arguments: &CtlArguments) -> Result<ControlAnswer, Failure> {
             waits: !arguments.no_wait,
         }),
     };
-    client.call(&request)
+    client.receive(&client.send(&request)?)
 }
 
 fn node_names(client: &ControlClient) -> Result<Vec<String>, Failure> {

@@ -26,7 +26,6 @@ pub(super) fn parse(call: &str, args: &[String], nodes: &[String]) -> Result<Val
     })
 }
 
-/// Parses the event that `await` waits for, such as `log PATTERN` or `leader:ROLE`.
 fn parse_event(event: &str, args: &[String]) -> Result<Value> {
     if let (Some((name @ ("leader" | "new-leader"), role)), []) = (event.split_once(':'), args) {
         return Ok(json!({ format!("{name}-of"): role }));
@@ -50,11 +49,9 @@ fn parse_event(event: &str, args: &[String]) -> Result<Value> {
 }
 
 fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
-    let fault = registry::find_fault(kind).with_context(|| {
-        format!(
-            "`{kind}` is neither a call nor a fault; see `schism ctl --help` and `schism faults`"
-        )
-    })?;
+    let hint = "see `schism ctl --help` and `schism faults`";
+    let fault = registry::find_fault(kind)
+        .with_context(|| format!("`{kind}` is neither a call nor a fault; {hint}"))?;
     // Each argument without `=` is a group of nodes. Given one group (`partition n1,n2`), the rest form the second.
     let (options, groups): (Vec<_>, Vec<_>) =
         args.iter().cloned().partition(|arg| arg.contains('='));

@@ -258,7 +258,6 @@ impl PendingSession<'_> {
         Ok(exit_code(Verdict::Invalid))
     }
 
-    /// Saves the session's `schism ctl` calls as a suite and as a plan, and returns the plan.
     fn save(&self, recording: &LiveRecording) -> Result<Plan> {
         let suite = store_options::to_yaml_without_ignored(&recording.to_suite(&self.suite))?;
         results::write_atomically(&self.directory.path().join(SAVED_SUITE), suite.as_bytes())?;

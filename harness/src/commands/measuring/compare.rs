@@ -186,8 +186,6 @@ fn run_alternately(
     }
     let (runs, waivers) =
         ((schedule.executor.scope(), interruption), waivers(&schedule.after, arguments));
-    final_exit_code(
-        report_comparison([&before, &after], runs, &waivers, arguments, reporter)?,
-        result,
-    )
+    let verdict = report_comparison([&before, &after], runs, &waivers, arguments, reporter)?;
+    final_exit_code(verdict, result)
 }

@@ -86,42 +86,30 @@ async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
         }
     };
     report("starts, and answers `init`", Ok(()))?;
-    let (read, write) = (Function::Read, Function::Write);
-    let unwritten = expect_reply(&mut *client, &read, &key, Value::Nil, &Value::Nil).await;
+    let read = Invocation { f: Function::Read, key: key.clone(), value: Value::Nil };
+    let write = Invocation { f: Function::Write, key, value: Value::Int(7) };
+    let unwritten = expect_reply(&mut *client, &read, &Value::Nil).await;
     report("reads null where nothing was written", unwritten)?;
-    let written = expect_reply(&mut *client, &write, &key, Value::Int(7), &Value::Int(7)).await;
-    report("writes", written)?;
-    let read_back = expect_reply(&mut *client, &read, &key, Value::Nil, &Value::Int(7)).await;
+    report("writes", expect_reply(&mut *client, &write, &write.value).await)?;
+    let read_back = expect_reply(&mut *client, &read, &write.value).await;
     report("reads what it wrote, as a number", read_back)?;
     let second_read = async {
         let mut second_client = connector.connect(arguments.node, TIMEOUT).await?;
-        expect_reply(&mut *second_client, &read, &key, Value::Nil, &Value::Int(7)).await
+        expect_reply(&mut *second_client, &read, &write.value).await
     };
     report("reads it through a second client", second_read.await)?;
-    let rejected = expect_rejection(&mut *client, &key).await;
+    let rejected = expect_rejection(&mut *client, &read).await;
     report("rejects an unsupported operation, and keeps running", rejected)?;
     Ok(failure_count)
 }
 
-async fn invoke(
-    client: &mut dyn Client,
-    f: &Function,
-    key: &str,
-    value: Value,
-) -> Result<Completion> {
-    let invocation = Invocation { f: f.clone(), key: key.to_owned(), value };
-    let completion = client.invoke(&invocation).await;
+async fn invoke(client: &mut dyn Client, request: &Invocation) -> Result<Completion> {
+    let completion = client.invoke(request).await;
     client.fatal_error().cloned().map_or(Ok(completion), |broken| Err(broken.into()))
 }
 
-async fn expect_reply(
-    client: &mut dyn Client,
-    f: &Function,
-    key: &str,
-    argument: Value,
-    reply: &Value,
-) -> Result<()> {
-    match invoke(client, f, key, argument).await? {
+async fn expect_reply(client: &mut dyn Client, request: &Invocation, reply: &Value) -> Result<()> {
+    match invoke(client, request).await? {
         Completion::Ok(value, _) => {
             ensure!(value == *reply, "the reply is {value}, where {reply} was expected");
             Ok(())
@@ -130,14 +118,14 @@ async fn expect_reply(
     }
 }
 
-async fn expect_rejection(client: &mut dyn Client, key: &str) -> Result<()> {
+async fn expect_rejection(client: &mut dyn Client, read: &Invocation) -> Result<()> {
     let unknown = Function::Other("no-such-operation".to_owned());
-    let completion = invoke(client, &unknown, key, Value::Nil).await?;
+    let completion = invoke(client, &Invocation { f: unknown, ..read.clone() }).await?;
     ensure!(
         matches!(completion, Completion::Fail(_)),
         "the reply must be an error with code 10 (not supported), not {completion:?}"
     );
-    let next = invoke(client, &Function::Read, key, Value::Nil).await?;
+    let next = invoke(client, read).await?;
     ensure!(matches!(next, Completion::Ok(..)), "the next read ends with {next:?}");
     Ok(())
 }

@@ -57,8 +57,7 @@ fn requirements(entry: &CatalogueEntry) -> Option<String> {
 
 pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
     if arguments.markdown {
-        print_text(markdown().trim_end())?;
-        return Ok(0);
+        return print_text(markdown().trim_end()).map(|()| 0);
     }
     let is_requested =
         |entry: &&CatalogueEntry| arguments.kind.as_ref().is_none_or(|kind| kind == entry.kind);
@@ -119,11 +118,10 @@ fn is_documented_elsewhere(parameter: &FaultParameter) -> bool {
 }
 
 fn markdown_section(entry: &CatalogueEntry) -> String {
-    let CatalogueEntry { effect, parameters, evidence, example, .. } = entry;
-    let kind = entry.kind;
+    let CatalogueEntry { kind, effect, parameters, evidence, example, .. } = entry;
     // If an earlier fault has the same evidence, link to it instead of repeating the text.
     let first = catalogue().find(|other| other.evidence == *evidence);
-    let earlier = first.map(|first| first.kind).filter(|first| *first != kind);
+    let earlier = first.map(|first| first.kind).filter(|first| first != kind);
     let evidence =
         earlier.map_or((*evidence).to_owned(), |first| format!("as for [{first}](#{first})"));
     let text =

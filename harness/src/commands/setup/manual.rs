@@ -37,8 +37,7 @@ pub(crate) fn completions(
 ) -> Result<u8, Failure> {
     let mut text = Vec::new();
     clap_complete::generate(arguments.shell, &mut command, "schism", &mut text);
-    print_verbatim(&String::from_utf8_lossy(&text))?;
-    Ok(0)
+    print_verbatim(&String::from_utf8_lossy(&text)).map(|()| 0)
 }
 
 /// Renames each page's EXTRA section (clap's `after_help`) to NOTES. Roff's `.nf` and `.fi` keep its line breaks.

@@ -21,14 +21,12 @@ pub(crate) fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
             let known = STORE_SUITES.iter().map(|suite| suite.name).join(", ");
             bail_usage!("there is no embedded suite {name:?}; there are {known}");
         };
-        print_text(embedded.text.trim_end())?;
-        return Ok(0);
+        return print_text(embedded.text.trim_end()).map(|()| 0);
     }
     for embedded in STORE_SUITES.iter().chain(TARGET_SUITES) {
         let suite = Suite::parse(embedded.name, embedded.text);
         let about = suite.map_or_default(|suite| suite.about);
-        let name = embedded.name;
-        print_text(style().wrap(&format!("{name:<19} "), &about).trim_end())?;
+        print_text(style().wrap(&format!("{:<19} ", embedded.name), &about).trim_end())?;
     }
     Ok(0)
 }

@@ -47,21 +47,15 @@ pub(crate) fn suite_yaml(survey: &Survey, subject: &Subject, user_client: &str) 
     }
     let not_killed = nodes.iter().filter(|node| !killable.contains(node)).join(", ");
     if !not_killed.is_empty() {
-        writeln!(
-            text,
-            "  # Not killed, because nothing in the file keeps their data over a restart: {not_killed}"
-        )?;
+        let comment = "Not killed, because nothing in the file keeps their data over a restart";
+        writeln!(text, "  # {comment}: {not_killed}")?;
     }
     Ok(text)
 }
 
-fn write_application(
-    text: &mut String,
-    application: &Application,
-    killable: &[String],
-) -> Result<()> {
+fn write_application(text: &mut String, app: &Application, killable: &[String]) -> Result<()> {
     // `nodes` serve the HTTP requests, and `back_ends` are the other services, such as databases.
-    let Application { nodes, port, paths, back_ends, .. } = application;
+    let Application { nodes, port, paths, back_ends, .. } = app;
     let mut faults = Vec::new();
     for node in back_ends.iter().chain(nodes) {
         faults.extend(killable.contains(node).then_some(("kill", node)));
@@ -182,7 +176,6 @@ fn write_random_faults(
     Ok(())
 }
 
-/// Returns `value` as one line of YAML, with its strings quoted.
 pub(super) fn inline_yaml(value: &Value) -> String {
     match value {
         Value::Array(items) => format!("[{}]", items.iter().map(inline_yaml).join(", ")),

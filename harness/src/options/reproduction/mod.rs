@@ -107,7 +107,6 @@ impl RecordedRun {
         format!("{} replay {argument}", program_name())
     }
 
-    /// Adds `findings` as a test case to the command's result, and returns their verdict.
     pub(crate) fn add_test_case(
         &self,
         findings: &[Finding],
@@ -117,8 +116,7 @@ impl RecordedRun {
         let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
         let mut case = reporter.new_case(&suite, &self.bundle_name()?, verdict);
         case.explain_findings(findings);
-        let (known_failures, is_incomplete) = (None, false);
-        reporter.keep_for_snapshot(findings, known_failures, is_incomplete);
+        reporter.keep_for_snapshot(findings, /* known */ None, /* is_incomplete */ false);
         case.repeat = self.replay_command();
         reporter.add(case);
         Ok(verdict)

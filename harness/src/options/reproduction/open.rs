@@ -103,7 +103,6 @@ impl RecordedRun {
     }
 }
 
-/// Fails if `run` is a directory of many runs, and suggests one of them.
 fn ensure_single_run(run: &RunDirectory) -> Result<()> {
     if RecordedRun::exists_at(run.path()) || run.history().exists() {
         return Ok(());

@@ -10,7 +10,6 @@ use store_cli::{Failure, HARNESS_FAILED};
 
 use crate::output::{exit_code, print_stdout, print_text, style};
 
-/// The version of the NDJSON event format, which the first event reports as `format`.
 const NDJSON_VERSION: u64 = 1;
 
 /// Format of standard output.
@@ -51,24 +50,15 @@ impl ResultFormat {
     /// Prints a progress event of a batch of runs. Only NDJSON shows these events.
     pub(crate) fn print_event(self, batch: &Batch, event: &BatchEvent<'_>) {
         let Batch { selection, directory, .. } = batch;
-        match *event {
+        self.print_json_line(&match *event {
             BatchEvent::Started(runs) => {
-                let format = NDJSON_VERSION;
-                self.print_json_line(&NdjsonEvent::BatchStarted {
-                    format,
-                    selection,
-                    runs,
-                    directory,
-                });
+                NdjsonEvent::BatchStarted { format: NDJSON_VERSION, selection, runs, directory }
             }
             BatchEvent::RunStarted(run) => {
-                self.print_json_line(&NdjsonEvent::RunStarted {
-                    suite: &run.suite,
-                    seed: run.seed,
-                });
+                NdjsonEvent::RunStarted { suite: &run.suite, seed: run.seed }
             }
-            BatchEvent::RunEnded(run) => self.print_run_ended(run),
-        }
+            BatchEvent::RunEnded(run) => NdjsonEvent::RunEnded(run),
+        });
     }
 
     pub(crate) fn print_run_ended(self, run: &Run) {

@@ -124,8 +124,7 @@ impl Reporter {
 
     /// Returns a summary case. It is always valid, because the other cases carry the failures.
     pub(crate) fn new_summary_case(&self, suite: &str, text: &str, scope: Scope) -> Run {
-        let is_violated = false;
-        let case = self.new_case(suite, "coverage", Verdict::of(is_violated, &[]));
+        let case = self.new_case(suite, "coverage", Verdict::of(/* is_violated */ false, &[]));
         Run { details: text.to_owned(), scope, ..case }
     }
 
@@ -194,7 +193,6 @@ impl Reporter {
         results::gaps::waived(&all.waived)
     }
 
-    /// Writes and prints the result of the command, whose work has returned `result`.
     pub(super) fn finish(mut self, result: Result<u8, Failure>) -> Result<u8, Failure> {
         self.record_exit_status(&result);
         let record = self.recorder.to_record();

@@ -159,10 +159,9 @@ impl SnapshotDirectory<'_> {
     ) -> Result<Vec<Run>, Failure> {
         let used: BTreeSet<_> = seeds.map(|seed| self.snapshot_path(suite, seed)).collect();
         let run = |(file, message): (PathBuf, String)| {
-            let seed = seed_of(&file);
-            let repeat = command_line();
+            let seed = seed_of(&file).unwrap_or(0);
             let case = Some(format!("snapshot {}", file.display()));
-            Run { message, case, ..Run::new(suite, seed.unwrap_or(0), Status::Invalid, &repeat) }
+            Run { message, case, ..Run::new(suite, seed, Status::Invalid, &command_line()) }
         };
         let is_unused = |file: &Path| seed_of(file).is_some() && !used.contains(file);
         Ok(self.leftovers(&self.path.join(suite), is_unused)?.into_iter().map(run).collect())

@@ -138,10 +138,9 @@ impl SnapshotOptions {
         if collected.findings.is_empty() {
             bail_usage!("with these options, there are no findings for --snapshot");
         }
-        let default_form = if origin == FindingsOrigin::NewRun {
-            SnapshotForm::Outline
-        } else {
-            SnapshotForm::Full
+        let default_form = match origin {
+            FindingsOrigin::NewRun => SnapshotForm::Outline,
+            FindingsOrigin::SavedHistory => SnapshotForm::Full,
         };
         let snapshot = collected.snapshot(self.snapshot_form.unwrap_or(default_form));
         let diff = snapshot.diff(file.text.as_deref().unwrap_or_default());

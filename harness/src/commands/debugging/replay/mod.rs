@@ -77,19 +77,13 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     // the recorded history, so its findings are as deterministic as those of a saved history.
     let origin =
         if arguments.exact.exact { FindingsOrigin::SavedHistory } else { FindingsOrigin::NewRun };
-    let work = arguments.snapshot.with_comparison(origin, |reporter| {
-        let recorded =
-            RecordedRun::open(&arguments.plan, UnpackLocation::KeepUnder(&arguments.runs))?;
-        dispatch_replay(&recorded, arguments, reporter)
-    });
+    let work =
+        arguments.snapshot.with_comparison(origin, |reporter| dispatch_replay(arguments, reporter));
     arguments.result.with_reporter_in("replay", &arguments.runs, work)
 }
 
-fn dispatch_replay(
-    recorded: &RecordedRun,
-    arguments: &ReplayArguments,
-    reporter: &mut Reporter,
-) -> Result<u8, Failure> {
+fn dispatch_replay(arguments: &ReplayArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    let recorded = &RecordedRun::open(&arguments.plan, UnpackLocation::KeepUnder(&arguments.runs))?;
     match &recorded.kind {
         RecordedRunKind::CrashState(None) => Err(missing_state_error()), // An old archive without the data files.
         RecordedRunKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {

@@ -51,7 +51,6 @@ impl RunIndex {
     }
 }
 
-/// Returns the path of `directory` below `root`, or `.` for the root itself.
 fn relative_path(root: &DocumentRoot, directory: &Path) -> String {
     match directory.strip_prefix(&root.path) {
         Ok(path) if !path.as_os_str().is_empty() => path.to_string_lossy().into_owned(),

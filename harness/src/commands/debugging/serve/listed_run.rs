@@ -108,7 +108,6 @@ pub(super) fn read_plan_untyped(path: &Path) -> Option<Value> {
     yaml::parse_within(decoding::read_text(path).ok()?.as_bytes(), plan::Plan::BYTES_MAX).ok()
 }
 
-/// Reads a JSON file. An error is returned as text, to be shown in the run's row.
 fn read_json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, String> {
     let bytes = decoding::read(directory.join(file)).map_err(|error| format!("{file}: {error}"))?;
     serde_json::from_slice(&bytes).map_err(|error| {

@@ -69,10 +69,8 @@ impl Site {
         if !path.is_empty() && !path.ends_with('/') {
             return Ok(HttpReply::Redirect(browse::directory_url(path)));
         }
-        Ok(HttpReply::Page(browse::directory_page(
-            path,
-            &self.entries(&resolved).map_err(unreadable)?,
-        )?))
+        let entries = self.entries(&resolved).map_err(unreadable)?;
+        Ok(HttpReply::Page(browse::directory_page(path, &entries)?))
     }
 
     /// Renders the timeline from the history instead of sending the saved `timeline.html`, so that the query can select

@@ -29,7 +29,6 @@ impl HttpError {
         HttpError { status: StatusCode::NOT_FOUND, message }
     }
 
-    /// Returns a 500 error with the message "Failed to `action`".
     pub(super) fn failure(action: impl Display) -> HttpError {
         let message = format!("Failed to {action}");
         HttpError { status: StatusCode::INTERNAL_SERVER_ERROR, message }

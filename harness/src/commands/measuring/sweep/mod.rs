@@ -195,7 +195,6 @@ fn grid(arguments: &SweepArguments, faults: &FaultSelection) -> Result<Grid> {
     Table::parse(&name, &text)?.to_grid(faults)
 }
 
-/// Returns the text of `file`, or else of the embedded suite with its name.
 fn read_file(file: &Path) -> Result<String> {
     let name = file.display().to_string();
     match EmbeddedSuite::named(&name) {

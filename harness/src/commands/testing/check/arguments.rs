@@ -216,7 +216,6 @@ impl CheckArguments {
         }
     }
 
-    /// Returns an error if options contradict each other, or if one would have no effect.
     pub(super) fn validate(&self) -> Result<()> {
         let file_options = [
             ("--certificate", &self.certificate),
@@ -240,11 +239,9 @@ impl CheckArguments {
                 is_plain,
                 "with a directory of snapshots, use --output json, and write no other files"
             );
-        } else {
+        } else if self.snapshot.is_given() {
             ensure!(
-                !self.snapshot.is_given()
-                    || self.histories.len() == 1
-                        && HistorySource::is_single_history(&self.histories[0]),
+                self.histories.len() == 1 && HistorySource::is_single_history(&self.histories[0]),
                 "for several histories, give --snapshot a directory, such as snapshots/"
             );
         }

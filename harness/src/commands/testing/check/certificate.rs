@@ -60,9 +60,7 @@ pub(super) fn issue(
     };
     let undecided = unproven_reason(&certificate).filter(|_| is_undecided());
     match (Ruling::of_findings(findings).verdict(), undecided) {
-        (Verdict::Valid, Some(why)) => {
-            return Ok(Some(Finding::unknown("certificate", &why)));
-        }
+        (Verdict::Valid, Some(why)) => return Ok(Some(Finding::unknown("certificate", &why))),
         (Verdict::Invalid, Some(why)) => print_error(&format!("warning: {}", why.detail)),
         _ => {}
     }

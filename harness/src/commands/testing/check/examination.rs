@@ -45,7 +45,6 @@ struct HistoryCheck<'a> {
     not_checked: Vec<String>,
 }
 
-/// Checks the history at `path`, and writes the files that the options ask for.
 pub(super) fn check_history<'a>(
     path: &'a Path,
     arguments: &CheckArguments,

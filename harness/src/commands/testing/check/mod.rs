@@ -26,7 +26,6 @@ use crate::output::{
     FindingsOrigin, Reporter, buffer_stdout, exit_code, failure_text, print_error, print_text,
 };
 
-/// The most characters that are printed of a message that quotes input.
 const QUOTED_INPUT_CHARS_MAX: usize = 2_000;
 
 /// Checks each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are

@@ -54,7 +54,9 @@ pub(super) fn read(
     format: Option<Format>,
     independent: Independent,
 ) -> Result<TimedHistory> {
-    let read_in = |order| read_with_order(order, files, format, independent);
+    let name = files.first().map_or_default(|file| file.display().to_string());
+    let read_in =
+        |order| read_once(files, &Options { format, name: Some(&name), independent, order });
     if matches!(order, Order::Times) {
         ensure!(can_reread(files), "pass it as a file to check it in timestamp order as well");
         return read_in(order);
@@ -73,17 +75,10 @@ pub(super) fn can_reread(files: &[PathBuf]) -> bool {
     files.iter().all(|file| file.is_file())
 }
 
-fn read_with_order(
-    order: Order,
-    files: &[PathBuf],
-    format: Option<Format>,
-    independent: Independent,
-) -> Result<TimedHistory> {
-    let name = files.first().map_or_default(|file| file.display().to_string());
+fn read_once(files: &[PathBuf], options: &Options<'_>) -> Result<TimedHistory> {
     let start = Instant::now();
     let mut reader = ProgressReader { source: open(files)?, bytes: 0, last_report: start };
-    let options = Options { format, name: Some(&name), independent, order };
-    let history = History::read(BufReader::with_capacity(1 << 16, &mut reader), &options)
+    let history = History::read(BufReader::with_capacity(1 << 16, &mut reader), options)
         .map_err(|error| locate_error(error, files))?;
     if history.ledger().entries().len() > LARGE_OPERATIONS {
         profile::warn_if_unoptimized_for_large_history();

@@ -24,7 +24,6 @@ pub(super) struct SelectedFindings {
     pub(super) not_checked: Vec<String>,
 }
 
-/// Checks `history`, against the plan of `run` if there is one.
 pub(super) fn check(
     run: Option<&RecordedRun>,
     history: &History,
@@ -41,7 +40,7 @@ pub(super) fn check(
     let mut properties = arguments.properties();
     let Some(run) = run else {
         let findings = match &properties[..] {
-            [] => check_with_inferred_checkers(history, settings).map_err(Failure::usage)?,
+            [] => check_inferred(history, settings).map_err(Failure::usage)?,
             _ => check_named(history, properties, settings),
         };
         return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
@@ -62,10 +61,7 @@ pub(super) fn check(
     select_properties(findings, &properties).map_err(Failure::usage)
 }
 
-fn check_with_inferred_checkers(
-    history: &History,
-    settings: &CheckSettings,
-) -> Result<Vec<Finding>> {
+fn check_inferred(history: &History, settings: &CheckSettings) -> Result<Vec<Finding>> {
     let checkers = checker::for_history(history, settings);
     let checks_bank = checkers.iter().any(|checker| checker.name() == Property::Bank.name());
     if !settings.bank.is_unknown() && !checks_bank {

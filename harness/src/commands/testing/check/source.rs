@@ -30,21 +30,16 @@ pub(super) struct HistorySource {
 impl HistorySource {
     pub(super) fn find(path: &Path) -> Result<HistorySource> {
         if !path.is_dir() && !RecordedRun::exists_at(path) {
-            let unread = other_client_files(path)?; // Empty unless `path` is part of an etcd report.
-            return Ok(HistorySource {
-                ignored_files: unread,
-                ..HistorySource::file(path.to_owned())
-            });
+            let ignored_files = other_client_files(path)?; // Empty unless `path` is part of an etcd report.
+            return Ok(HistorySource { ignored_files, ..HistorySource::file(path.to_owned()) });
         }
         // The directory of a suite holds many runs, and a link to the newest.
         let latest = path.join("latest");
-        match HistorySource::in_directory(path)? {
-            Some(source) => Ok(source),
-            None if latest.is_dir() => {
-                HistorySource::in_directory(&latest)?.map_or_else(|| fail_without_history(path), Ok)
-            }
-            None => fail_without_history(path),
-        }
+        let source = match HistorySource::in_directory(path)? {
+            None if latest.is_dir() => HistorySource::in_directory(&latest)?,
+            source => source,
+        };
+        source.map_or_else(|| fail_without_history(path), Ok)
     }
 
     /// Whether `path` is one history (a file or a run directory), as opposed to a directory of several histories. A

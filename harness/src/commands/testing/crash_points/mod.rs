@@ -299,10 +299,6 @@ fn test_server(
     }
     print_error(&format!("each crash state gets a live run, because {reason}"));
     let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });
-    live::enumerate(
-        arguments,
-        &suite,
-        &CrashPointEnumeration { depth, model, directory, executor },
-        reporter,
-    )
+    let enumeration = CrashPointEnumeration { depth, model, directory, executor };
+    live::enumerate(arguments, &suite, &enumeration, reporter)
 }

@@ -57,10 +57,9 @@ pub(super) fn run(
     let suites = load_suites(options)?;
     let selection = selection(options, batch_args, &suites)?;
     let directory = results_dir(&mut reporter.recorder, &options.runs).map_err(Failure::usage)?;
-    suites
-        .keys()
-        .try_for_each(|name| ensure_no_results_named(&directory, name))
-        .map_err(Failure::usage)?;
+    for name in suites.keys() {
+        ensure_no_results_named(&directory, name).map_err(Failure::usage)?;
+    }
     let mut executor =
         batch_args.execution.executor_with_grace_period(options.network_mode, options.checkers)?;
     executor.run_options.extend(options.record.then(|| "--record".to_owned()));

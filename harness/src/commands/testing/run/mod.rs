@@ -54,7 +54,6 @@ pub(crate) struct DemoArguments {
     result: ResultOptions,
 }
 
-/// Runs the suites, or prints a plan. Returns the exit code.
 pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
     let RunArguments { options, batch, result, snapshot } = arguments;
     let uses_defaults = *batch == BatchArguments::default() && *result == ResultOptions::default();

@@ -46,7 +46,6 @@ pub(crate) struct RunOptions {
 }
 
 impl RunOptions {
-    /// Loads the suite `source` (a file or an embedded suite), applies the options, and checks that it can run.
     pub(super) fn load_suite(&self, source: &str) -> Result<Suite, Failure> {
         let mut suite = load_suite_with(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
