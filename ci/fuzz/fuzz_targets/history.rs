@@ -15,7 +15,7 @@ fuzz_target!(|input: &[u8]| {
     let faults = history.faults();
     let mut output = results::findings_text(&findings, &faults, results::Style::PLAIN);
     let anomalies = findings.iter().flat_map(|finding| &finding.anomalies);
-    output.extend(anomalies.filter_map(|anomaly| results::witness_svg(anomaly, &faults)));
+    output.extend(anomalies.filter_map(|anomaly| results::counterexample_svg(anomaly, &faults)));
     for forbidden in ['\0', '\r', '\x1b', '\u{ffff}'] {
         assert!(!output.contains(forbidden), "{output:?}");
     }
