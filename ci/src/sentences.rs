@@ -29,7 +29,7 @@ const EXEMPT: &[(&str, &str)] = &[
     ("checker/src/migration.rs", "TAG_START"),
     ("harness/crash/src/", "Symptom::SEPARATOR"),
     // A shell writes these words.
-    ("harness/src/commands/debugging/replay/crash_state.rs", "NOT_STARTED"),
+    ("harness/src/commands/debugging/replay/crash_state.rs", "START_FAILURE_MESSAGES"),
     // These only lay out an explanation, and show it whole if they find nothing.
     ("results/src/counterexample/cycle.rs", "END_OF_ARGUMENT"),
     ("results/src/counterexample/witness.rs", "split_ascii_whitespace"),

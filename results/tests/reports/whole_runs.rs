@@ -161,11 +161,13 @@ fn nothing_a_run_wrote_becomes_part_of_the_page() {
 }
 
 #[test]
-fn a_latency_log_read_back_counts_every_ok_or_unanswered_operation_once() {
+fn a_latency_log_read_back_counts_every_ok_or_unanswered_operation_of_the_load_once() {
     let run = sample::valid(7, 10, 400);
     let log = LatencyLog::of(&run.history).encode(run.info.started).unwrap();
     let mut expected = BTreeMap::<String, u64>::new();
-    for operation in run.history.operations().iter().filter(|it| it.outcome != Outcome::Fail) {
+    let final_reads = run.history.start_of_final_reads().unwrap();
+    let load = run.history.operations().iter().filter(|it| it.began < final_reads);
+    for operation in load.filter(|it| it.outcome != Outcome::Fail) {
         let keyspace = operation.key.as_deref().unwrap().split(':').next().unwrap();
         let tags = [String::new(), keyspace.to_owned(), format!("{keyspace}.{}", operation.f)];
         let estimated = (!operation.is_ok()).then(|| format!("{keyspace}.estimated"));

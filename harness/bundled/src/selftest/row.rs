@@ -31,7 +31,7 @@ impl SelftestRow {
 
     /// Returns invalid if any seed missed the bug. Otherwise, returns the worst verdict of the control runs, if any.
     pub fn verdict(&self) -> Verdict {
-        let detection = if self.missed > 0 { Verdict::Invalid } else { Verdict::Valid };
+        let detection = Verdict::of(/* is_violated */ self.missed > 0, &[]);
         Verdict::worst(self.controls.iter().copied().chain([detection]))
     }
 

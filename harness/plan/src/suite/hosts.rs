@@ -37,14 +37,14 @@ pub struct Host {
     /// More options for `ssh`, `docker` or `kubectl`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub options: Vec<String>,
-    /// The node's address for clients and peers. Default: the one that SSH reaches, or the host's only one.
+    /// The node's address for clients and peers. If omitted, the one that SSH reaches, or the host's only one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(pattern(r"^[0-9]{1,3}(\.[0-9]{1,3}){3}$"))]
     pub address: Option<Ipv4Addr>,
     /// Whether schism runs there as root, through `sudo -n`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sudo: bool,
-    /// The parent directory of the node's data. Default: the cache directory of schism.
+    /// The parent directory of the node's data. If omitted, the cache directory of schism.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
 }

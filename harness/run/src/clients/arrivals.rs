@@ -179,10 +179,12 @@ mod tests {
         assert!(waited <= SHED_AFTER, "an operation was sent {waited:?} after it was due");
         let second = arrivals.claim_next().await.unwrap();
         assert!(second > due);
+        let was_preempted = now.elapsed() > LATENESS_MAX;
 
         let note = arrivals.close(start + Duration::from_millis(2405)).await.to_fields();
         let shed = note["shed"].as_object().unwrap().values().map(|n| n.as_u64().unwrap());
-        assert_eq!((note["due"].clone(), note["late"].clone()), (json!(241), json!(0)));
+        assert_eq!(note["due"], json!(241));
+        assert!(note["late"] == json!(0) || was_preempted, "{note:?}");
         assert_eq!(note["waiting"], json!(20));
         assert_eq!(shed.sum::<u64>(), 219);
     }

@@ -426,8 +426,8 @@ mod tests {
         });
         let tape = Tape::new();
         assert_eq!(reads(fake, &tape, 400, &[1]).run().await.unwrap(), []);
-        assert_eq!(failed_keys(&tape), [""; 0]);
-        assert!(tape.events().iter().all(|event| event.value != Value::Int(-1)));
+        let answers = tape.events().into_iter().filter(|event| event.kind == Kind::Ok);
+        assert_eq!(answers.map(|event| event.value).collect::<Vec<_>>(), vec![Value::Int(1); 400]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -111,7 +111,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     }
     // The report has one test case, which says that shrinking succeeded. So it is valid, although the plan fails.
     let (suite_name, case_name) = (&plan.suite.suite, format!("reproduces {signature}"));
-    let case = reporter.new_case(suite_name, &case_name, Verdict::Valid);
+    let case = reporter.new_case(suite_name, &case_name, Verdict::of(false, &[]));
     let details = format!("{size}, {faults}; fails in {failure_rate}");
     reporter.add(Run { details, repeat, ..case });
     Ok(0)

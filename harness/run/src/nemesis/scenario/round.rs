@@ -44,8 +44,7 @@ impl From<ValidationError> for ImpossibleStep {
 }
 
 pub(super) struct ScenarioRound {
-    /// The index of the scenario among the suite's faults.
-    fault_index: usize,
+    fault_index: usize, // The index of the scenario among the suite's faults.
     round_number: usize,
     pub(super) scenario: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
@@ -55,10 +54,8 @@ pub(super) struct ScenarioRound {
     leader_query: LeaderQuery,
     step_index: usize,
     step_started_at: Instant,
-    /// The random fraction of its maximum for which the current step sleeps, if it is a `sleep-up-to`.
-    sleep_fraction: f64,
-    /// Watches for the event that the next `await` step waits for.
-    listener: Option<TriggerListener>,
+    sleep_fraction: f64, // For a `sleep-up-to` step: the random fraction of its maximum that it sleeps.
+    listener: Option<TriggerListener>, // Watches for the event that the next `await` step waits for.
     pub(super) faults: Vec<StepFault>, // The faults that steps have drawn, and that have not ended yet.
     /// The numbers of the faults that have ended, by a `stop` step or because their duration was over.
     pub(super) stopped_faults: Vec<u64>,

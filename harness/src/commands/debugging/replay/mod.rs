@@ -54,7 +54,7 @@ pub(crate) struct ReplayArguments {
     /// Runs of each seed; with more than one, count how often each anomaly recurs
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     times: u16,
-    /// The bug's earlier frequency, such as 1/14, to judge whether passing runs prove a fix
+    /// The bug's earlier frequency, such as 1/14, to estimate whether passing runs prove a fix
     #[arg(long, value_name = "SHOWN/RUNS")]
     rate: Option<BugRate>,
     /// Internal: the command that reports give for repeating the run; results then go beside the plan
