@@ -7,7 +7,10 @@
 //! An explanation may name operations: `Let W1 = process 2 writes 41 …`. The names are parsed from it, so that text,
 //! table and diagram use the same `W1`.
 
+use std::collections::{BTreeMap, VecDeque};
+
 use checker::{Anomaly, Operation, Outcome};
+use itertools::Itertools as _;
 
 use crate::text::transaction;
 use crate::text::{printable, quantity, wording};
@@ -89,8 +92,9 @@ impl<'a> Layout<'a> {
 pub(crate) fn named(anomaly: &Anomaly) -> Vec<(&str, &Operation)> {
     let mut operations: Vec<&Operation> = anomaly.witness.iter().collect();
     operations.sort_by_key(|operation| operation.invoked);
-    let mut names = names(&anomaly.because);
-    operations.into_iter().map(|it| (take_name(&mut names, it.process), it)).collect()
+    let mut names = names_by_process(&anomaly.because);
+    let mut next_name = |process| names.get_mut(&process).and_then(VecDeque::pop_front);
+    operations.into_iter().map(|it| (next_name(it.process).unwrap_or(""), it)).collect()
 }
 
 /// Returns the keys for which the witness has the operation invoked at line `invoked`: those of its edges, or of all
@@ -104,21 +108,17 @@ pub(crate) fn keys(anomaly: &Anomaly, invoked: usize) -> Vec<&str> {
     edges.filter_map(|edge| edge.key.as_deref()).collect()
 }
 
-/// Returns the names that the explanation `because` defines, each with the process of its operation, in the order of
-/// invocations.
-fn names(because: &str) -> Vec<(&str, u32)> {
-    let words: Vec<&str> = because.split_ascii_whitespace().collect();
-    let given = words.windows(4).filter_map(|four| match four {
-        [name, "=", "process", number] => Some((*name, number.parse().ok()?)),
-        _ => None,
-    });
-    given.collect()
-}
-
-/// Removes and returns the first remaining name for an operation of `process`, or an empty name.
-fn take_name<'a>(names: &mut Vec<(&'a str, u32)>, process: u32) -> &'a str {
-    let at = names.iter().position(|(_, named)| *named == process);
-    at.map_or("", |at| names.remove(at).0)
+/// Returns the names that the explanation `because` gives to the operations of each process, in order of invocation.
+fn names_by_process(because: &str) -> BTreeMap<u32, VecDeque<&str>> {
+    let mut names = BTreeMap::<_, VecDeque<_>>::new();
+    for words in because.split_ascii_whitespace().tuple_windows() {
+        if let (name, "=", "process", number) = words
+            && let Ok(process) = number.parse()
+        {
+            names.entry(process).or_default().push_back(name);
+        }
+    }
+    names
 }
 
 /// Returns the line of the completion, or `None` if the operation may still take effect after it.
