@@ -13,8 +13,9 @@
 //! file --format--> History --Checker::check--> Finding --worst wins--> Verdict
 //!
 //! checker            question                                        modules
-//! Linearizability    does one order of all operations respect        origin; zones;
-//!                    real time?                                      model, search; naming
+//! Linearizability    does one order of all operations respect        origin; zones; backjumping;
+//!                    real time?                                      fifo, grow_only, guided;
+//!                                                                    model, search; naming
 //! Sequential         does one order respect every process?           orders
 //! Causal, Sessions   are the causes of a write visible before it?    orders
 //! Transactions       which isolation levels do transactions allow?   isolation

@@ -41,6 +41,33 @@ fn verdict(history: &History) -> Verdict {
 }
 
 #[test]
+fn an_unwritten_value_is_no_violation_where_it_may_be_the_initial_one() {
+    let check = |property: Property, write_outcome: &str, process: u32, f: &str| {
+        let history = read(&format!(
+            "{{:process 0 :type :invoke :f :write :value 3}}
+             {{:process 0 :type :{write_outcome} :f :write :value 3}}
+             {{:process {process} :type :invoke :f :{f} :value nil :node \"n1\"}}
+             {{:process {process} :type :ok :f :{f} :value 1 :node \"n1\"}}"
+        ));
+        property.checker(&terms()).check(&history).verdict()
+    };
+    for property in [Property::Causal, Property::Sessions, Property::Sequential] {
+        assert_eq!(check(property, "ok", 1, "read"), Unknown, "{property}");
+        assert_eq!(check(property, "ok", 0, "read"), Invalid, "{property}");
+    }
+    assert_eq!(check(Property::Linearizability, "ok", 1, "read"), Invalid);
+    assert_eq!(check(Property::LostWrites, "info", 1, "read-replica"), Unknown);
+    assert_eq!(check(Property::LostWrites, "ok", 1, "read-replica"), Invalid);
+}
+
+#[test]
+fn a_certificate_makes_no_claim_that_its_verifier_cannot_follow() {
+    let history = serial("add 4611686018427387904; read nil > 4611686018427387904");
+    let certificate = terms().linearizability(checker::Keyspace::all()).certificate(&history);
+    assert_eq!(checker::certificate::verify(&history, &certificate), Ok(Unknown));
+}
+
+#[test]
 fn updates_that_nothing_reads_are_unknown() {
     for (operations, is_blind) in [
         ("write 1; write 2", true),

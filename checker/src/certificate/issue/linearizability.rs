@@ -2,6 +2,7 @@
 
 use rayon::prelude::*;
 
+use crate::certificate::object::Duty;
 use crate::certificate::{self, Certificate, Claim, Kind, Time, checked};
 use crate::checkers::Linearizability;
 use crate::history::History;
@@ -37,6 +38,14 @@ impl Linearizability {
         let initial = ledger.value(ledger.initial(of.key));
         let key = of.key.map(|key| ledger.words().str(key).to_owned());
         let entry = |claim| certificate::OfKey { key, model, initial: initial.clone(), claim };
+        let is_unverifiable = |number: &&u32| {
+            let operation = ledger.operation(**number);
+            model.is_some_and(|kind| kind.duty(&operation) != Duty::None && !kind.knows(&operation))
+        };
+        if let Some(number) = of.entries.iter().find(is_unverifiable) {
+            let why = format!("certificates do not cover the operation on line {}", line(*number));
+            return entry(Claim::Unknown { why });
+        }
         match (ruling.judgement, ruling.order) {
             (KeyResult::Kept, Some(order)) => {
                 entry(Claim::Valid { order: order.into_iter().map(line).collect() })

@@ -8,7 +8,8 @@
 //!
 //! Only an operation that was invoked before any update was acknowledged can have read the initial
 //! value, because in every order the first update comes after that operation. So the values that
-//! such operations read are the only candidates.
+//! such operations read are the candidates. For properties that ignore real time, a later read can
+//! have seen the initial value too, so its value is a candidate if nothing wrote it.
 //!
 //! Each candidate costs a check of the whole history, so it is first tried on the counterexample alone.
 
@@ -30,6 +31,10 @@ pub(crate) struct UnknownInitial(pub(crate) Box<dyn Checker>);
 /// produce so many.
 const GUESSES_MOST: usize = 16;
 
+/// The checkers under which a read may miss an update that was acknowledged before it began.
+const WITHOUT_REAL_TIME: [&str; 4] =
+    ["causal consistency", "causal convergence", "sequential consistency", "session guarantees"];
+
 /// A possible initial value of a register, with an early operation that read it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Guess {
@@ -42,6 +47,8 @@ pub(crate) struct Guess {
     process: u32,
     /// Whether no operation can have written the value by then.
     is_unwritten: bool,
+    /// Whether it was invoked before any update was acknowledged.
+    is_early: bool,
 }
 
 /// The guesses for one key, most likely first.
@@ -91,6 +98,7 @@ impl Guesses {
         }
         let ledger = history.ledger();
         let keys = ledger.by_key(&Keyspace::all());
+        let ignores_real_time = WITHOUT_REAL_TIME.contains(&checker.name());
         let broken = broken_keys(ledger, anomalies);
         let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
         let guesses = |of: &OfKey| {
@@ -99,20 +107,38 @@ impl Guesses {
             if useful.as_ref().is_some_and(HashSet::is_empty) {
                 return None;
             }
-            Guesses::of(ledger, of, |value| useful.as_ref().is_none_or(|it| it.contains(value)))
+            Guesses::of(ledger, of, ignores_real_time, |value| {
+                useful.as_ref().is_none_or(|it| it.contains(value))
+            })
         };
         keys.iter().filter(|of| broken.contains(&of.key)).filter_map(guesses).collect()
     }
 
-    fn of(ledger: &Ledger, of: &OfKey, is_useful: impl Fn(&Datum) -> bool) -> Option<Guesses> {
+    fn of(
+        ledger: &Ledger,
+        of: &OfKey,
+        ignores_real_time: bool,
+        is_useful: impl Fn(&Datum) -> bool,
+    ) -> Option<Guesses> {
         let deeds = of.entries.iter().map(|number| Deed::of(ledger, ledger.entry(*number)));
         let deeds = deeds.collect::<Option<Vec<Deed<'_>>>>()?;
         let updates = || deeds.iter().filter(|deed| deed.left.is_some());
         let settled = updates().filter_map(|deed| deed.entry.returned()).min();
-        let early =
-            deeds.iter().take_while(|deed| settled.is_none_or(|line| deed.entry.invoked < line));
-        let mut found: Vec<(Datum, &Entry)> = early
-            .filter_map(|deed| Some((deed.found?, deed.entry)))
+        let written: HashSet<Datum> = updates().filter_map(|deed| deed.left).collect();
+        let candidate = |deed: &Deed<'_>| {
+            let is_early = settled.is_none_or(|line| deed.entry.invoked < line);
+            let is_unwritten =
+                |value: &Datum| !written.contains(value) && !matches!(value, Datum::List(_));
+            match ledger.function(deed.entry) {
+                Function::ReadReplica => {
+                    deed.entry.replied().filter(|it| is_early && is_unwritten(it))
+                }
+                _ => deed.found.filter(|it| is_early || ignores_real_time && is_unwritten(it)),
+            }
+        };
+        let mut found: Vec<(Datum, &Entry)> = deeds
+            .iter()
+            .filter_map(|deed| Some((candidate(deed)?, deed.entry)))
             .filter(|(value, _)| !value.is_nil() && is_useful(value))
             .collect();
         let mut began = HashMap::<Datum, u32>::new();
@@ -134,7 +160,8 @@ impl Guesses {
             .map(|(value, entry)| {
                 let is_unwritten = entry.is_ok() && !may_be_written(&value, entry);
                 let Entry { invoked: read, began_at, process, .. } = *entry;
-                Guess { key: of.key, value, read, began_at, process, is_unwritten }
+                let is_early = settled.is_none_or(|line| read < line);
+                Guess { key: of.key, value, read, began_at, process, is_unwritten, is_early }
             })
             .collect();
         (!all.is_empty()).then_some(Guesses { all, at: 0 })
@@ -176,10 +203,12 @@ impl Guess {
         } else {
             format!("{}.{:03} ms", first.began_at / 1_000_000, first.began_at / 1000 % 1000)
         };
-        let read = format!(
-            "process {} found {value} ({when}) before any update was acknowledged",
-            first.process
-        );
+        let why = if first.is_early {
+            " before any update was acknowledged"
+        } else {
+            ", which no operation wrote"
+        };
+        let read = format!("process {} found {value} ({when}){why}", first.process);
         // Quotes the value for a shell, which would otherwise remove quotes that belong to the
         // value.
         let is_plain = value.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');
