@@ -33,7 +33,11 @@ pub struct CheckSettings {
 impl CheckSettings {
     /// Wraps `judge` so that it reports no violation that an unknown initial value could explain.
     pub(crate) fn excusing(&self, judge: Box<dyn Checker>) -> Box<dyn Checker> {
-        if self.is_initial_unknown { Box::new(UnknownInitial(judge)) } else { judge }
+        if self.is_initial_unknown {
+            Box::new(UnknownInitial::new(judge, self.failed_cas))
+        } else {
+            judge
+        }
     }
 
     /// Returns the checker of the banks in `keyspace` with these options.

@@ -4,11 +4,12 @@ use checker::Verdict::{Invalid, Unknown, Valid};
 use checker::model::FailedCas;
 use checker::selection::inactivity;
 use checker::{
-    CheckSettings, Finding, History, Operation, Options, Property, Reason, Ruling, Verdict,
-    canonical, check_all, for_history,
+    CheckSettings, Finding, Function, History, Operation, Options, Outcome, Property, Reason,
+    Ruling, Value, Verdict, canonical, check_all, for_history,
 };
 use rand::RngExt;
 
+use crate::stores::seeds;
 use crate::support::rng;
 
 fn read(text: &str) -> History {
@@ -58,6 +59,94 @@ fn an_unwritten_value_is_no_violation_where_it_may_be_the_initial_one() {
     assert_eq!(check(Property::Linearizability, "ok", 1, "read"), Invalid);
     assert_eq!(check(Property::LostWrites, "info", 1, "read-replica"), Unknown);
     assert_eq!(check(Property::LostWrites, "ok", 1, "read-replica"), Invalid);
+}
+
+fn observing_mismatches() -> CheckSettings {
+    CheckSettings { failed_cas: FailedCas::ObservedDifference, ..terms() }
+}
+
+#[test]
+fn a_mismatch_with_nil_may_have_found_the_initial_value() {
+    let (property, terms) = (Property::Linearizability, observing_mismatches());
+    let history = serial("cas [nil 2] > false; write 3; read nil > 3");
+    let finding = property.checker(&terms).check(&history);
+    assert_eq!((finding.verdict(), finding.reasons()), (Unknown, vec![Reason::InitialValue]));
+    let message = "process 0 found a value other than nil (line 1) before any update was \
+                   acknowledged: if it is the initial value, pass it with --initial,";
+    assert!(finding.summary.contains(message), "{}", finding.summary);
+    let certificate = property.certificate(&history, &terms).unwrap();
+    assert_eq!(checker::certificate::verify(&history, &certificate), Ok(Unknown));
+}
+
+/// Returns a few concurrent operations on a register, with random results.
+fn random_register(seed: u64) -> History {
+    let (mut rng, mut lines, mut open) = (rng(seed), Vec::new(), Vec::new());
+    for process in 0..2 + seed % 5 {
+        let [a, b] = [(); 2].map(|()| ["nil", "nil", "0", "1", "2"][rng.random_range(0..5)]);
+        let (pair, kind) =
+            (format!("[{a} {b}]"), ["ok", "ok", "info", "fail"][rng.random_range(0..4)]);
+        let (f, argument, kind, reply) = match rng.random_range(0..4) {
+            0 if a != "nil" => ("write", a, kind, a),
+            1 => ("cas", &*pair, kind, &*pair),
+            2 => ("read", "nil", "ok", a),
+            _ => ("cas", &*pair, "ok", "false"),
+        };
+        let line =
+            |kind, value| format!("{{:process {process} :type :{kind} :f :{f} :value {value}}}\n");
+        lines.push(line("invoke", argument));
+        open.push(line(kind, reply));
+        while !open.is_empty() && rng.random_ratio(2, 3) {
+            lines.push(open.swap_remove(rng.random_range(0..open.len())));
+        }
+    }
+    read(&[lines, open].concat().concat())
+}
+
+/// Whether `rest` has a valid order in a register that holds `held`, by trying all.
+fn has_order(rest: &[Operation], held: &Value) -> bool {
+    rest.iter().all(|it| it.outcome == Outcome::Info)
+        || rest.iter().enumerate().any(|(at, next)| {
+            let is_declined =
+                matches!(next.outcome, Outcome::Fail | Outcome::Ok(Value::Bool(false)));
+            let pair = match &next.argument {
+                Value::Set(pair) => pair.iter().copied().map(Value::Int).collect(),
+                Value::List(pair) => pair.clone(),
+                _ => Vec::new(),
+            };
+            let left = match (&next.f, &next.argument) {
+                (Function::Cas, _) if is_declined => (pair[0] != *held).then_some(held),
+                (Function::Cas, _) => (pair[0] == *held).then_some(&pair[1]),
+                (Function::Write, value) => Some(if is_declined { held } else { value }),
+                _ => (next.reply() == Some(held)).then_some(held),
+            };
+            let is_earlier =
+                |it: &Operation| it.outcome != Outcome::Info && it.completed < Some(next.invoked);
+            !rest.iter().any(is_earlier)
+                && left
+                    .is_some_and(|left| has_order(&[&rest[..at], &rest[at + 1..]].concat(), left))
+        })
+}
+
+#[test]
+fn mismatches_are_invalid_exactly_if_no_initial_value_explains_them() {
+    let checker = Property::Linearizability.checker(&observing_mismatches());
+    let has_excuse = |all: &[Operation]| (0..4).any(|value| has_order(all, &Value::Int(value)));
+    let (seeds, mut counts) = (seeds(0..100_000), [0; 3]);
+    for &seed in &seeds {
+        let history = random_register(seed);
+        let (all, finding) = (history.operations(), checker.check(&history));
+        if !all.iter().any(Operation::is_ok) {
+            continue;
+        }
+        let class = if has_order(all, &Value::Nil) { 0 } else { 2 - usize::from(has_excuse(all)) };
+        assert_eq!(finding.verdict(), [Valid, Unknown, Invalid][class], "seed {seed}: {all:?}");
+        counts[class] += 1;
+        for witness in finding.anomalies.iter().map(|it| &it.witness) {
+            let is_excused = has_order(witness, &Value::Nil) || has_excuse(witness);
+            assert!(!is_excused, "seed {seed}: {all:?} {finding:?}");
+        }
+    }
+    assert!(counts.iter().all(|count| *count > seeds.len() / 10), "{counts:?}");
 }
 
 #[test]

@@ -20,7 +20,8 @@ impl Property {
         if !terms.is_initial_unknown || !certificate.accuses() {
             return Some(certificate);
         }
-        let guesses = UnknownInitial(self.strict_checker(terms)).excuses(history);
+        let guesses =
+            UnknownInitial::new(self.strict_checker(terms), terms.failed_cas).excuses(history);
         if guesses.is_empty() {
             return Some(certificate);
         }

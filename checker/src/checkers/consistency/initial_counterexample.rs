@@ -5,7 +5,7 @@
 
 use hashbrown::HashMap;
 
-use super::initial_value::{Deed, UnknownInitial};
+use super::initial_value::{Deed, UnknownInitial, unnamed_value};
 use crate::canonical;
 use crate::event::Function;
 use crate::finding::{Anomaly, Finding, Verdict};
@@ -22,8 +22,14 @@ const ROUNDS_MAX: usize = 8;
 /// Larger counterexamples are left as they are.
 const OPERATIONS_MAX: usize = 64;
 
-/// For each register, the number of the update that was acknowledged first.
-type FirstUpdates = HashMap<Option<Text>, Option<u32>>;
+/// The operations on one register, by their numbers in the ledger.
+struct Register {
+    entries: Vec<u32>,
+    /// The update that was acknowledged first.
+    first_update: Option<u32>,
+}
+
+type Registers = HashMap<Option<Text>, Register>;
 
 /// An initial value under which a counterexample is no violation.
 #[derive(Clone, Copy)]
@@ -31,6 +37,19 @@ struct Excuse<'h> {
     /// An operation of the counterexample that may have found it.
     reader: &'h Entry,
     value: Datum,
+    /// Whether `value` stands for all values that no operation on the register names.
+    is_unnamed: bool,
+}
+
+impl Excuse<'_> {
+    fn describe(&self, ledger: &Ledger) -> String {
+        let value = shorten(&ledger.value(self.value));
+        if self.is_unnamed {
+            format!("a value that no operation names (such as {value})")
+        } else {
+            value
+        }
+    }
 }
 
 impl UnknownInitial {
@@ -40,7 +59,7 @@ impl UnknownInitial {
         if finding.anomalies.is_empty() || !history.phases().is_empty() {
             return;
         }
-        let (ledger, registers) = (history.ledger(), first_updates(history.ledger()));
+        let (ledger, registers) = (history.ledger(), registers(history.ledger()));
         let has_guesses = finding.reasons().contains(&Reason::InitialValue);
         let excuse = |anomaly: &Anomaly| self.excuse(ledger, &registers, anomaly, has_guesses);
         let mut open: Vec<&mut Anomaly> = finding.anomalies.iter_mut().collect();
@@ -50,7 +69,7 @@ impl UnknownInitial {
             for anomaly in open {
                 let Some(excuse) = excuse(anomaly) else { continue };
                 let key = excuse.reader.key;
-                if self.add_earlier_update(ledger, registers[&key], excuse, anomaly) {
+                if self.add_earlier_update(ledger, registers[&key].first_update, excuse, anomaly) {
                     continue;
                 }
                 // One check can assume only one value for each key.
@@ -71,7 +90,7 @@ impl UnknownInitial {
     fn excuse<'h>(
         &self,
         ledger: &'h Ledger,
-        registers: &FirstUpdates,
+        registers: &Registers,
         anomaly: &Anomaly,
         has_guesses: bool,
     ) -> Option<Excuse<'h>> {
@@ -89,18 +108,39 @@ impl UnknownInitial {
         entries.sort_by_key(|it| it.invoked);
         let alone = canonical::replay(&anomaly.witness);
         let (finding, guesses) = self.judge(&alone);
+        let unnamed = |reader: &'h Entry| {
+            let of_key = registers[&reader.key].entries.iter();
+            let value = unnamed_value(of_key.filter_map(|it| Deed::of(ledger, ledger.entry(*it))));
+            Excuse { reader, value, is_unnamed: true }
+        };
+        let mut deeds = entries.iter().filter_map(|it| Deed::of(ledger, it));
+        let rules_out_nil =
+            |deed: &Deed<'_>| self.observes_mismatches && deed.mismatch == Some(Datum::Nil);
         match (finding.verdict(), guesses.first()) {
             (Verdict::Invalid, _) => None,
             (_, Some(guess)) => {
                 let at = alone.ledger().entries().iter().position(|it| it.invoked == guess.read)?;
-                Some(Excuse { reader: entries[at], value: Deed::of(ledger, entries[at])?.found? })
+                let reader = entries[at];
+                if guess.is_unnamed {
+                    return Some(unnamed(reader));
+                }
+                Some(Excuse { reader, value: Deed::of(ledger, reader)?.found?, is_unnamed: false })
+            }
+            // Without an acknowledged operation, the checker has skipped the key.
+            (_, None)
+                if !entries.iter().any(|it| it.is_ok())
+                    && let Some(deed) = deeds.clone().find(rules_out_nil) =>
+            {
+                Some(unnamed(deed.entry))
             }
             // The checker has assumed another initial value than nil.
             (_, None) => {
-                let finds_nil =
-                    |it: &&Entry| Deed::of(ledger, it).and_then(|it| it.found) == Some(Datum::Nil);
-                let reader = entries.into_iter().find(finds_nil).filter(|_| has_guesses)?;
-                Some(Excuse { reader, value: Datum::Nil })
+                let may_find_nil = |deed: &Deed<'_>| {
+                    deed.found == Some(Datum::Nil)
+                        || self.observes_mismatches && deed.mismatch.is_some_and(|it| !it.is_nil())
+                };
+                let reader = deeds.find(may_find_nil).filter(|_| has_guesses)?.entry;
+                Some(Excuse { reader, value: Datum::Nil, is_unnamed: false })
             }
         }
     }
@@ -127,7 +167,7 @@ impl UnknownInitial {
             "{} {} Nor can {} be the initial value, because {} was acknowledged before {} began.",
             cast.introduction(),
             cast.adopt(&anomaly.because, &anomaly.witness),
-            shorten(&ledger.value(excuse.value)),
+            excuse.describe(ledger),
             cast.label(&update),
             cast.label_at(excuse.reader.invoked as usize),
         );
@@ -143,7 +183,7 @@ impl UnknownInitial {
     ) -> Vec<&'a mut Anomaly> {
         let ledger = history.ledger();
         let initial: Vec<_> = excused.iter().map(|(_, it)| (it.reader.key, it.value)).collect();
-        let others = self.0.check(&history.with_initial(&initial)).anomalies;
+        let others = self.checker.check(&history.with_initial(&initial)).anomalies;
         let mut by_key = HashMap::new();
         for other in &others {
             for operation in &other.witness {
@@ -152,7 +192,7 @@ impl UnknownInitial {
         }
         let grow = |(anomaly, excuse): (&'a mut Anomaly, Excuse<'_>)| {
             let other = by_key.get(ledger.key(excuse.reader))?;
-            *anomaly = unite(anomaly, other, &shorten(&ledger.value(excuse.value)))?;
+            *anomaly = unite(anomaly, other, &excuse.describe(ledger))?;
             Some(anomaly)
         };
         excused.into_iter().filter_map(grow).collect()
@@ -174,15 +214,16 @@ fn unite(own: &Anomaly, other: &Anomaly, initial: &str) -> Option<Anomaly> {
     (witness.len() > own.witness.len()).then(|| Anomaly { witness, because, ..named.clone() })
 }
 
-fn first_updates(ledger: &Ledger) -> FirstUpdates {
-    let mut registers = FirstUpdates::new();
+fn registers(ledger: &Ledger) -> Registers {
+    let mut registers = Registers::new();
     for key in ledger.by_key(&Keyspace::all()) {
         let deed = |number: &u32| Some((*number, Deed::of(ledger, ledger.entry(*number))?));
         if key.entries.iter().all(|number| deed(number).is_some()) {
             let updates = key.entries.iter().filter_map(deed).filter(|(_, it)| it.left.is_some());
             let first =
                 updates.filter_map(|(number, it)| Some((it.entry.returned()?, number))).min();
-            registers.insert(key.key, first.map(|(_, number)| number));
+            let first_update = first.map(|(_, number)| number);
+            registers.insert(key.key, Register { entries: key.entries, first_update });
         }
     }
     registers

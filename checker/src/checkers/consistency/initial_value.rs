@@ -11,6 +11,9 @@
 //! such operations read are the candidates. For properties that ignore real time, a later read can
 //! have seen the initial value too, so its value is a candidate if nothing wrote it.
 //!
+//! A failed compare-and-set may show only that the register did *not* hold a value. All values that
+//! no operation names are equivalent, so one of them is a candidate if an early mismatch rules out nil.
+//!
 //! Each candidate costs a check of the whole history, so it is first tried on the counterexample alone.
 
 use hashbrown::{HashMap, HashSet};
@@ -23,9 +26,14 @@ use crate::histories::prose::{count, of_key, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey, Text};
+use crate::model::FailedCas;
 
 /// Wraps another checker, for registers whose initial values are unknown.
-pub(crate) struct UnknownInitial(pub(crate) Box<dyn Checker>);
+pub(crate) struct UnknownInitial {
+    pub(super) checker: Box<dyn Checker>,
+    /// Whether the checker concludes from a failed compare-and-set that the value was another.
+    pub(super) observes_mismatches: bool,
+}
 
 /// The most values that are tried for a key. Only many clients that began at the same time can
 /// produce so many.
@@ -49,6 +57,8 @@ pub(crate) struct Guess {
     is_unwritten: bool,
     /// Whether it was invoked before any update was acknowledged.
     is_early: bool,
+    /// Whether it found only that the value was not nil, so that `value` stands for any unnamed one.
+    pub(super) is_unnamed: bool,
 }
 
 /// The guesses for one key, most likely first.
@@ -64,6 +74,8 @@ pub(super) struct Deed<'l> {
     pub(super) entry: &'l Entry,
     pub(super) found: Option<Datum>,
     pub(super) left: Option<Datum>,
+    /// The value that a failed compare-and-set expected.
+    pub(super) mismatch: Option<Datum>,
 }
 
 impl Deed<'_> {
@@ -85,29 +97,38 @@ impl Deed<'_> {
             _ => return None,
         };
         let is_list = |value: Datum| matches!(value, Datum::List(_));
-        (!found.is_some_and(is_list)).then_some(Deed { entry, found, left })
+        let is_mismatch = *ledger.function(entry) == Function::Cas && ledger.was_declined(entry);
+        let mismatch = pair.filter(|_| is_mismatch).and_then(<[Datum]>::first).copied();
+        (!found.is_some_and(is_list)).then_some(Deed { entry, found, left, mismatch })
     }
+}
+
+/// Returns a value that none of `deeds` reads, writes or expects.
+pub(super) fn unnamed_value<'l>(deeds: impl Iterator<Item = Deed<'l>>) -> Datum {
+    let named: HashSet<Datum> =
+        deeds.flat_map(|deed| [deed.found, deed.left, deed.mismatch]).flatten().collect();
+    (0..=i64::MAX).map(Datum::Int).find(|it| !named.contains(it)).expect("histories are finite")
 }
 
 impl Guesses {
     /// Collects guesses for the keys in which `checker` has found `anomalies`.
-    fn all(history: &History, checker: &dyn Checker, anomalies: &[Anomaly]) -> Vec<Guesses> {
+    fn all(history: &History, wrapper: &UnknownInitial, anomalies: &[Anomaly]) -> Vec<Guesses> {
         // Runs of schism begin with an empty store. They are recognised by their phases.
         if !history.phases().is_empty() {
             return Vec::new();
         }
         let ledger = history.ledger();
         let keys = ledger.by_key(&Keyspace::all());
-        let ignores_real_time = WITHOUT_REAL_TIME.contains(&checker.name());
         let broken = broken_keys(ledger, anomalies);
         let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
         let guesses = |of: &OfKey| {
             let anomaly = by_key.get(&of.key.map(|key| ledger.words().str(key)));
-            let useful = anomaly.and_then(|it| explaining_values(checker, ledger, of, it));
+            let useful =
+                anomaly.and_then(|it| explaining_values(&*wrapper.checker, ledger, of, it));
             if useful.as_ref().is_some_and(HashSet::is_empty) {
                 return None;
             }
-            Guesses::of(ledger, of, ignores_real_time, |value| {
+            Guesses::of(ledger, of, wrapper, |value| {
                 useful.as_ref().is_none_or(|it| it.contains(value))
             })
         };
@@ -117,16 +138,18 @@ impl Guesses {
     fn of(
         ledger: &Ledger,
         of: &OfKey,
-        ignores_real_time: bool,
+        wrapper: &UnknownInitial,
         is_useful: impl Fn(&Datum) -> bool,
     ) -> Option<Guesses> {
+        let ignores_real_time = WITHOUT_REAL_TIME.contains(&wrapper.name());
         let deeds = of.entries.iter().map(|number| Deed::of(ledger, ledger.entry(*number)));
         let deeds = deeds.collect::<Option<Vec<Deed<'_>>>>()?;
         let updates = || deeds.iter().filter(|deed| deed.left.is_some());
         let settled = updates().filter_map(|deed| deed.entry.returned()).min();
         let written: HashSet<Datum> = updates().filter_map(|deed| deed.left).collect();
+        let is_early = |entry: &Entry| settled.is_none_or(|line| entry.invoked < line);
         let candidate = |deed: &Deed<'_>| {
-            let is_early = settled.is_none_or(|line| deed.entry.invoked < line);
+            let is_early = is_early(deed.entry);
             let is_unwritten =
                 |value: &Datum| !written.contains(value) && !matches!(value, Datum::List(_));
             match ledger.function(deed.entry) {
@@ -142,7 +165,7 @@ impl Guesses {
             .filter(|(value, _)| !value.is_nil() && is_useful(value))
             .collect();
         let mut began = HashMap::<Datum, u32>::new();
-        let last = found.iter().map(|(_, entry)| entry.completed).max()?;
+        let last = found.iter().map(|(_, entry)| entry.completed).max().unwrap_or(0);
         for deed in updates().take_while(|deed| deed.entry.invoked < last) {
             began.entry(deed.left?).or_insert(deed.entry.invoked);
         }
@@ -153,16 +176,23 @@ impl Guesses {
         };
         found.sort_by_key(|(value, entry)| (may_be_written(value, entry), entry.completed));
         let mut seen = HashSet::new();
+        let guess = |value: Datum, entry: &Entry, is_unnamed: bool| {
+            let is_unwritten = !is_unnamed && entry.is_ok() && !may_be_written(&value, entry);
+            let Entry { invoked: read, began_at, process, .. } = *entry;
+            let (key, is_early) = (of.key, is_early(entry));
+            Guess { key, value, read, began_at, process, is_unwritten, is_early, is_unnamed }
+        };
+        let rules_out_nil = |deed: &&Deed<'_>| {
+            wrapper.observes_mismatches && deed.mismatch == Some(Datum::Nil) && is_early(deed.entry)
+        };
+        let mismatch = deeds.iter().find(rules_out_nil).map(|deed| deed.entry);
+        let unnamed = mismatch.map(|entry| guess(unnamed_value(deeds.into_iter()), entry, true));
         let all: Vec<Guess> = found
             .into_iter()
             .filter(|(value, _)| seen.insert(*value))
             .take(GUESSES_MOST)
-            .map(|(value, entry)| {
-                let is_unwritten = entry.is_ok() && !may_be_written(&value, entry);
-                let Entry { invoked: read, began_at, process, .. } = *entry;
-                let is_early = settled.is_none_or(|line| read < line);
-                Guess { key: of.key, value, read, began_at, process, is_unwritten, is_early }
-            })
+            .map(|(value, entry)| guess(value, entry, false))
+            .chain(unnamed.filter(|it| is_useful(&it.value)))
             .collect();
         (!all.is_empty()).then_some(Guesses { all, at: 0 })
     }
@@ -208,18 +238,21 @@ impl Guess {
         } else {
             ", which no operation wrote"
         };
-        let read = format!("process {} found {value} ({when}){why}", first.process);
+        let found = if first.is_unnamed { "a value other than nil" } else { &value };
+        let read = format!("process {} found {found} ({when}){why}", first.process);
         // Quotes the value for a shell, which would otherwise remove quotes that belong to the
         // value.
         let is_plain = value.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');
         let value = if is_plain { value } else { format!("'{}'", value.replace('\'', r"'\''")) };
+        let option =
+            if first.is_unnamed { "it with --initial" } else { &format!("--initial {value}") };
         let key = first.key.map_or("", |key| ledger.words().str(key));
         let more = match guesses.len() - 1 {
             0 => String::new(),
             more => format!("; likewise for {}", count(more, "other key")),
         };
         format!(
-            "possible initial value: {}: if it is the initial value, pass --initial {value}, and \
+            "possible initial value: {}: if it is the initial value, pass {option}, and \
              if there was none, --initial nil{more}",
             of_key(key, &read)
         )
@@ -247,10 +280,7 @@ fn explaining_values(
         let at = of.entries.binary_search_by_key(line, |it| ledger.entry(*it).invoked).ok()?;
         let entry = ledger.entry(of.entries[at]);
         // A failed compare-and-set may have read any value.
-        if *ledger.function(entry) == Function::Cas && ledger.was_declined(entry) {
-            return None;
-        }
-        values.extend(Deed::of(ledger, entry)?.found);
+        values.extend(Deed::of(ledger, entry).filter(|it| it.mismatch.is_none())?.found);
     }
     for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
         let is_read = Deed::of(ledger, entry)?.left.is_some_and(|it| values.contains(&it));
@@ -276,11 +306,18 @@ fn broken_keys(ledger: &Ledger, anomalies: &[Anomaly]) -> HashSet<Option<Text>> 
 }
 
 impl UnknownInitial {
+    /// Wraps `checker`, which was built with `failed_cas`.
+    pub(crate) fn new(checker: Box<dyn Checker>, failed_cas: FailedCas) -> UnknownInitial {
+        let observes_mismatches = failed_cas == FailedCas::ObservedDifference
+            && checker.name() == super::linearizability::NAME;
+        UnknownInitial { checker, observes_mismatches }
+    }
+
     /// Returns the finding for `history` with the combination of guesses that explains most keys.
     fn try_all(&self, guesses: &mut [Guesses], history: &History) -> Finding {
         loop {
             let current: Vec<Guess> = guesses.iter().map(Guesses::current).collect();
-            let finding = self.0.check(&Guess::applied(&current, history));
+            let finding = self.checker.check(&Guess::applied(&current, history));
             let broken = broken_keys(history.ledger(), &finding.anomalies);
             let open = guesses.iter_mut().filter(|it| broken.contains(&it.current().key));
             // All keys move to their next guess in the same round, so that the number of rounds
@@ -298,12 +335,12 @@ impl UnknownInitial {
 
     /// Returns the finding, and the guesses that it depends on.
     pub(super) fn judge(&self, history: &History) -> (Finding, Vec<Guess>) {
-        let strict = self.0.check(history);
+        let strict = self.checker.check(history);
         if strict.verdict() != Verdict::Invalid {
             return (strict, Vec::new());
         }
         let ledger = history.ledger();
-        let mut guesses = Guesses::all(history, &*self.0, &strict.anomalies);
+        let mut guesses = Guesses::all(history, self, &strict.anomalies);
         if guesses.is_empty() {
             return (strict, Vec::new());
         }
@@ -314,7 +351,7 @@ impl UnknownInitial {
         let stuck = guesses.iter_mut().filter(|it| broken.contains(&it.current().key) && it.at > 0);
         if stuck.map(|it| it.at = 0).count() > 0 {
             let current: Vec<Guess> = guesses.iter().map(Guesses::current).collect();
-            again = self.0.check(&Guess::applied(&current, history));
+            again = self.checker.check(&Guess::applied(&current, history));
         }
         let broken = broken_keys(ledger, &again.anomalies);
         let is_kept = |guess: &Guess| {
@@ -329,7 +366,7 @@ impl UnknownInitial {
             return (strict, kept);
         }
         if !refuted.is_empty() {
-            again = self.0.check(&Guess::applied(&kept, history));
+            again = self.checker.check(&Guess::applied(&kept, history));
         }
         let description = Guess::describe(&kept, ledger);
 
@@ -344,11 +381,11 @@ impl UnknownInitial {
 
 impl Checker for UnknownInitial {
     fn name(&self) -> &'static str {
-        self.0.name()
+        self.checker.name()
     }
 
     fn needs(&self) -> Needs {
-        self.0.needs()
+        self.checker.needs()
     }
 
     fn check(&self, history: &History) -> Finding {
