@@ -3,10 +3,10 @@
 
 use checker::Verdict::{self, Invalid, Unknown, Valid};
 use checker::certificate::{Claim, verify};
-use checker::{CheckSettings, History, Level, Operation, Options, Property};
+use checker::{CheckSettings, History, Level, Operation, Options, Property, Reason};
 
 use super::certificates::invalid;
-use super::history;
+use super::{history, level};
 
 /// Returns the verdict of `schism check` without options, and asserts that certificates prove no other.
 fn verdict(history: &History) -> Verdict {
@@ -110,6 +110,33 @@ fn a_value_that_is_written_later_may_be_the_initial_one() {
     let began_empty = history(&["gx5", "|", "wx5"]);
     let certificate = Property::Isolation(Level::STRICT_SERIALIZABLE).certificate(&began_empty, &CheckSettings::default());
     assert_eq!(verify(&began_empty, &certificate.unwrap()), Ok(Invalid));
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_discarded_value_may_be_the_initial_one_until_a_write_is_acknowledged() {
+    assert_verdicts(history, &[
+        (Unknown, &["fail wx1", "|", "gx1"]),
+        (Unknown, &["fail wx1", "|", "gx1", "|", "wx1"]),
+        (Unknown, &["fail wx1", "|", "gx1 gy", "|", "wx2", "|", "gx2"]),
+        (Unknown, &["wx1 wx2", "gx1"]),
+        (Invalid, &["fail wx1", "|", "gx1", "|", "wx2", "|", "gx1"]),
+    ]);
+    let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
+    let check = |name, transactions| Property::Isolation(level(name)).checker(&terms).check(&history(transactions));
+    assert_eq!(check("read-committed", &["fail wx1", "|", "gx1"]).reasons(), [Reason::InitialValue]);
+    assert_eq!(check("read-uncommitted", &["fail wx1", "|", "gx1"]).verdict(), Valid);
+    let aborted_reads: [&[&str]; 5] = [
+        &["wx2", "|", "fail wx1", "|", "gx1"],
+        &["gx", "|", "fail wx1", "|", "gx1"],
+        &["fail wx1", "fail wx2", "|", "gx1", "gx2"],
+        &["fail wx1", "wy2", "|", "gx1", "fail wy3", "|", "gy3"],
+        &["gy7", "wx2", "|", "fail wx1", "|", "gx1"],
+    ];
+    for transactions in aborted_reads {
+        let names: Vec<_> = check("read-committed", transactions).anomalies.into_iter().map(|it| it.name).collect();
+        assert_eq!(names, ["G1a (aborted read)"], "{transactions:?}");
+    }
 }
 
 #[test]

@@ -86,10 +86,10 @@ impl Key {
         self.accesses.chunk_by(|a, b| a.txn == b.txn)
     }
 
-    /// Returns the last value that each transaction wrote, unless it failed.
-    fn installed_values(&self, table: &Table<'_>) -> impl Iterator<Item = Datum> {
+    /// Returns the last write of each transaction, unless it failed.
+    fn installed_writes(&self, table: &Table<'_>) -> impl Iterator<Item = &Access> {
         let last = self.by_transaction().filter_map(|steps| steps.iter().rfind(|it| it.is_write()));
-        last.filter(|write| !table.has_failed(write.txn)).map(|write| write.value)
+        last.filter(|write| !table.has_failed(write.txn))
     }
 
     fn new((database, name): KeyId, initial: Datum, unwritten: Unwritten) -> Key {

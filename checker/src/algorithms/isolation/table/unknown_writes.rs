@@ -125,7 +125,7 @@ pub(super) fn apply(table: &mut Table<'_>, unparsed: &[u32], suspects: &[(u32, K
 
 /// Whether a transaction found a value in a register that none is known to have left there.
 fn has_unexplained_read(table: &Table<'_>, key: &Key) -> bool {
-    let installed: HashSet<Datum> = key.installed_values(table).collect();
+    let installed: HashSet<Datum> = key.installed_writes(table).map(|it| it.value).collect();
     let mut reads =
         key.by_transaction().flat_map(|steps| steps.iter().take_while(|it| !it.is_write()));
     reads.any(|read| read.value != key.initial && !installed.contains(&read.value))
