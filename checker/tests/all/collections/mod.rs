@@ -7,7 +7,10 @@ mod oracle;
 mod store;
 
 use checker::certificate::verify;
-use checker::{Budget, Checker, Finding, History, Keyspace, Linearizability, Operation, Verdict};
+use checker::{
+    Budget, Checker, Event, Finding, Function, History, Keyspace, Kind, Linearizability, Operation,
+    Process, Value, Verdict,
+};
 use test_size::{sample, scaled};
 
 use self::oracle::has_order;
@@ -95,7 +98,7 @@ fn agree(objects: &[Object], fault_rate: f64) {
 
 /// Whether `finding` can be right if adds return echoes, or the totals before them.
 fn may_be_other_results(object: Object, history: &History, finding: &Finding) -> bool {
-    use checker::{Outcome, Value};
+    use checker::Outcome;
     if finding.verdict() == Verdict::Unknown {
         return finding.reasons() == [checker::Reason::AmbiguousResult];
     }
@@ -135,6 +138,32 @@ fn sets_with_removals_agree_with_the_oracle() {
 #[test]
 fn counters_agree_with_the_oracle() {
     agree(&[counter(1, 1), counter(0, 3), counter(-3, -1), counter(-2, 2)], 0.3);
+}
+
+/// Later adds change no verdict, but make a history long enough for the check of falling reads.
+#[test]
+fn counters_with_later_adds_agree_with_the_oracle() {
+    let (seeds, mut falls) = (crate::stores::seeds(0..20_000), 0);
+    for &seed in &seeds {
+        let object = [counter(1, 1), counter(0, 3), counter(-1, 3)][seed as usize % 3];
+        let workload =
+            Workload { seed, operations: 12, clients: 2 + seed as usize % 2, timeouts: 0.4 };
+        let short = object.history(workload, 0, 0.3);
+        let mut events = short.events().to_vec();
+        for kind in [[Kind::Invoke, Kind::Ok]; 50].concat() {
+            let (process, f, value) = (Process::Client(1_000), Function::Add, Value::Int(1));
+            events.push(Event { kind, process, f, value, ..events[events.len() - 1].clone() });
+        }
+        let finding = check(object, &History::from_events(events).unwrap(), 1 << 20);
+        let is_valid = has_order(object, short.operations());
+        let verdict = if is_valid { Verdict::Valid } else { Verdict::Invalid };
+        assert_eq!(finding.verdict(), verdict, "seed {seed}: {finding:#?}");
+        for fall in finding.anomalies.iter().filter(|it| it.name == "new-old inversion") {
+            assert!(fall.witness.len() == 2 && !has_order(object, &fall.witness), "seed {seed}");
+            falls += 1;
+        }
+    }
+    assert!(falls > seeds.len() / 200, "{falls} falls");
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Names the anomalies of counters: a read below or above every sum that was possible by then.
 //!
 //! If no amount was negative, a few of the adds before a read prove that it is too low: the largest
-//! ones, until their sum exceeds what the read returned.
+//! ones, until their sum exceeds what the read returned. Such a counter also never falls, so an earlier
+//! read proves the same where indeterminate adds leave the sum of the acknowledged ones far behind.
 
 use hashbrown::HashSet;
 
@@ -12,13 +13,16 @@ use crate::ledger::{Entry, Ledger};
 use crate::model::{Counter, counter};
 use crate::search::Interval;
 
+/// Up to this many operations, a fall is left to the search, whose counterexample also shows the adds.
+const SHORT_HISTORY: usize = 48;
+
 type Member = (crate::Operation, Interval<counter::Call>);
 
 impl Explained for Counter {
     const WEAKER_PROPERTIES: Option<&'static str> = Some("counter");
 
     /// Returns the first read to end whose result no sum of adds explains, independent of other
-    /// reads.
+    /// reads. If a long history has none, returns the first that is lower than an earlier read.
     fn find_without_search(
         &self,
         ledger: &Ledger,
@@ -30,7 +34,9 @@ impl Explained for Counter {
             counter::Call::Add(_) => false,
         };
         let certain = all.iter().filter(|interval| interval.is_certain());
-        let read = certain.filter(is_beyond).min_by_key(|interval| interval.returned)?;
+        let Some(read) = certain.filter(is_beyond).min_by_key(|interval| interval.returned) else {
+            return (all.len() > SHORT_HISTORY).then(|| first_fall(ledger, all))?;
+        };
         let is_told = |one: &&Interval<counter::Call>| {
             one.entry == read.entry
                 || matches!(one.call, counter::Call::Add(_)) && one.invoked < read.returned
@@ -73,6 +79,37 @@ impl Explained for Counter {
         );
         Some(witness.anomaly(kind, &sentence))
     }
+}
+
+/// Returns the first read to end that is lower than one which preceded it, unless an amount is negative.
+fn first_fall(ledger: &Ledger, all: &[Interval<counter::Call>]) -> Option<Anomaly> {
+    let mut reads = Vec::new();
+    for interval in all {
+        match interval.call {
+            counter::Call::Add(..0) => return None,
+            counter::Call::Read(sum) if interval.is_certain() => reads.push((interval, sum)),
+            _ => {}
+        }
+    }
+    reads.sort_by_key(|(read, _)| read.returned);
+    let mut records = reads.clone();
+    records.dedup_by(|(_, later), (_, highest)| later <= highest);
+    let pair = reads.into_iter().find_map(|(read, sum)| {
+        let earlier = records.partition_point(|(it, _)| it.returned < read.invoked);
+        let (record, highest) = *records[..earlier].last()?;
+        (sum < highest).then_some([record, read])
+    })?;
+    let members = pair.map(|read| (ledger.operation(read.entry), read.clone()));
+    let witness = Witness { ledger, members: members.into() };
+    let (cast, earlier, later) = (witness.cast(), &witness.members[0].0, &witness.members[1].0);
+    let sentence = format!(
+        "Then {first} comes before {second}, because {}, and no add is negative. However {second} \
+         returned less: a contradiction.",
+        cast.before(earlier, later),
+        first = cast.label(earlier),
+        second = cast.label(later),
+    );
+    Some(witness.anomaly(AnomalyKind::NewOldInversion, &sentence))
 }
 
 /// The smallest and the largest sum that a read can return, from prefix sums over the adds.
