@@ -20,6 +20,12 @@ const WINDOW_FACTOR: usize = 4;
 /// An allowance is at most this part of the budget, and all stalls take about eight such parts.
 const BUDGET_PARTS: usize = 32;
 
+/// With at most so many open calls at a time, the general search takes a few steps for each call.
+const FEW_OPEN_CALLS: usize = 6;
+
+/// The steps for each call that the general search then gets, once stalls have become costly.
+const STEPS_PER_CALL: usize = 16;
+
 /// A part of the history without a valid order, and how far its search got.
 pub(crate) struct Violation<M: Model> {
     pub(crate) window: Window<M::Call>,
@@ -74,7 +80,8 @@ impl<M: Explained> Searches<'_, M> {
     }
 
     fn examine_stalls(&mut self, search: &mut Backjumping<'_>) -> Option<Decision<M>> {
-        let mut next_attempt = 4 * self.calls.len();
+        let (calls, mut stalled) = (self.calls.len(), 0);
+        let mut next_attempt = 4 * calls;
         loop {
             let progress = search.run(self.budget, &mut self.meter);
             self.valid_until = search.furthest_line();
@@ -91,13 +98,17 @@ impl<M: Explained> Searches<'_, M> {
             }
             let used = self.meter.effort().configurations;
             let share = self.budget.configurations / BUDGET_PARTS;
-            if is_exhausted || allowance > share || used > 2 * self.calls.len() + 8 * share {
+            if is_exhausted || allowance > share || used > 2 * calls + 8 * share {
                 return None;
             }
             // With few clients, the general search may be the faster one.
-            if used >= next_attempt {
-                next_attempt = 8 * used;
-                match self.search_all(&self.limited(used)) {
+            let was_cheap = stalled <= calls / 4;
+            stalled += allowance / 2;
+            let is_promising = was_cheap && stalled > calls / 4 && has_few_open(&self.calls);
+            if is_promising || used >= next_attempt {
+                let steps = if is_promising { used.max(STEPS_PER_CALL * calls) } else { used };
+                next_attempt = 8 * steps;
+                match self.search_all(&self.limited(steps)) {
                     Decision::Spent(..) => {}
                     decision => return Some(decision),
                 }
@@ -148,6 +159,16 @@ impl<M: Explained> Searches<'_, M> {
             }
         }
     }
+}
+
+/// Whether at most [`FEW_OPEN_CALLS`] of `calls`, which are sorted by invocation, are ever open at once.
+fn has_few_open<C>(calls: &[Interval<C>]) -> bool {
+    let mut returns = Vec::new();
+    calls.iter().all(|call| {
+        returns.retain(|line| *line > call.invoked);
+        returns.push(call.returned);
+        returns.len() <= FEW_OPEN_CALLS
+    })
 }
 
 /// Whether `order` has no call twice, and every call that must take effect.
