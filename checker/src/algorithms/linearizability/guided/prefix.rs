@@ -285,10 +285,15 @@ impl Prefix {
 
     /// Undoes the latest changes, until `length` remain.
     pub(super) fn rewind(&mut self, length: usize) {
+        // The earliest call is restored first, so that the later ones change only a few nodes each.
+        for at in length..self.log.len() {
+            if let Change::Placed(index) = self.log[at] {
+                self.set_leaf(index, Earliest::of(self.op(index)));
+            }
+        }
         while self.log.len() > length {
-            match self.log.pop().expect("the log is longer than `length`") {
-                Change::Placed(index) => self.set_leaf(index, Earliest::of(self.op(index))),
-                Change::Cell(cell, value) => self.write_cell(cell, value),
+            if let Some(Change::Cell(cell, value)) = self.log.pop() {
+                self.write_cell(cell, value);
             }
         }
     }
