@@ -46,6 +46,7 @@ use self::refutation::Refutation;
 use self::schedule::{Execution, Schedule};
 use self::table::Txn;
 pub(crate) use self::table::{Access, Key, Table, Unwritten};
+use self::versions::VersionCache;
 use self::violation::Violation;
 use crate::finding::{Anomaly, LevelVerdict, Verdict};
 use crate::gaps::reason::{Reason, Undecided};
@@ -270,7 +271,8 @@ impl<'l> Analysis<'l> {
         if first.is_empty() {
             first.extend(self.violations_of(level).min_by_key(|it| it.transactions().len()));
         }
-        first.into_iter().map(|violation| explanation::explain(&self.table, violation)).collect()
+        let mut cache = VersionCache::default();
+        first.into_iter().map(|it| explanation::explain(&self.table, &mut cache, it)).collect()
     }
 
     /// Returns why `level`, without an anomaly, is not allowed either.

@@ -11,6 +11,7 @@ use super::graph::{Graph, Link};
 use super::proof::{self, Fact};
 use super::schedule::{self, Schedule};
 use super::table::{Access, Table, Txn};
+use super::versions::VersionCache;
 use crate::AnomalyKind;
 use crate::level::{Isolation, Level};
 use crate::search::Budget;
@@ -104,10 +105,11 @@ fn with_supporters(
 ) -> Option<Vec<Txn>> {
     let unanswered = txns.iter().copied().filter(|txn| !table.entry(*txn).is_ok());
     links.extend(dependents(graph, unanswered.collect()));
+    let mut cache = VersionCache::default();
     for link in links {
         let keys = table.shared_keys(link.to, link.edge.from);
         effort.reserve(keys.map(|key| STEPS_PER_ACCESS * key.accesses.len()).sum())?;
-        txns.extend(supporters(table, link).into_iter().chain([link.to]));
+        txns.extend(supporters(table, &mut cache, link).into_iter().chain([link.to]));
     }
     Some(Vec::from_iter(txns))
 }

@@ -1,7 +1,7 @@
 //! Finds out why an edge of a cycle exists, and says it.
 //!
 //! The graph stores no reasons, because few edges ever need one. The versions of the keys that both
-//! transactions use are inferred again instead.
+//! transactions use are inferred again instead, once for all edges.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::{Witness, bare_name, key_name};
 use crate::algorithms::isolation::graph::Link;
 use crate::algorithms::isolation::step::Action;
 use crate::algorithms::isolation::table::{Access, Key, Table, Txn};
-use crate::algorithms::isolation::versions::{Basis, Succession, Version, Versions};
+use crate::algorithms::isolation::versions::{Basis, Succession, Version, VersionCache, Versions};
 use crate::finding::{Dependency, DependencyKind};
 use crate::ledger::Datum;
 use crate::level::ClientOrder;
@@ -35,12 +35,18 @@ struct OnKey<'t> {
 impl<'t> Reason<'t> {
     /// Finds the reason for `link`. Reads of the transactions in `cycle` are preferred as evidence; it
     /// must ascend.
-    pub(super) fn of(table: &'t Table<'t>, cycle: &[Txn], link: Link) -> Reason<'t> {
+    pub(super) fn of(
+        table: &'t Table<'t>,
+        cache: &mut VersionCache,
+        cycle: &[Txn],
+        link: Link,
+    ) -> Reason<'t> {
         if matches!(link.edge.kind, DependencyKind::Process | DependencyKind::RealTime) {
             return Reason { link, on_key: None };
         }
         let mut shared = table.shared_keys(link.edge.from, link.to);
-        let on_key = shared.find_map(|key| OnKey::of(table, key, cycle, link));
+        let on_key =
+            shared.find_map(|key| OnKey::of(table, key, cache.get(table, key), cycle, link));
         Reason { link, on_key: Some(on_key.expect("the edge was inferred from one of these keys")) }
     }
 
@@ -48,13 +54,15 @@ impl<'t> Reason<'t> {
     /// at once gets a single reason.
     pub(super) fn of_all(
         table: &'t Table<'t>,
+        cache: &mut VersionCache,
         cycle: &[Txn],
         mut links: &[Link],
     ) -> Vec<Reason<'t>> {
         let mut reasons = Vec::new();
         while let Some(first) = links.first() {
-            let reason = Reason::of(table, cycle, *first);
-            let (reason, length) = reason.extended(table, cycle, links).unwrap_or((reason, 1));
+            let reason = Reason::of(table, cache, cycle, *first);
+            let (reason, length) =
+                reason.extended(table, cache, cycle, links).unwrap_or((reason, 1));
             reasons.push(reason);
             links = &links[length..];
         }
@@ -65,6 +73,7 @@ impl<'t> Reason<'t> {
     fn extended(
         &self,
         table: &Table<'_>,
+        cache: &mut VersionCache,
         cycle: &[Txn],
         links: &[Link],
     ) -> Option<(Reason<'t>, usize)> {
@@ -72,7 +81,7 @@ impl<'t> Reason<'t> {
         else {
             return None;
         };
-        let versions = Versions::of(table, key).all.into_iter();
+        let versions = cache.get(table, key).all.iter();
         let later = versions.skip_while(|version| version.value != earlier.value).skip(1);
         let mut later: BTreeMap<_, _> = later.map(|version| (version.writer, version)).collect();
         later.remove(&earlier.writer);
@@ -81,7 +90,7 @@ impl<'t> Reason<'t> {
         };
         let length = links.iter().take_while(is_covered).count();
         let link = Link { to: links[..length].last()?.to, ..self.link };
-        let later = (later.remove(&Some(link.to))?, Basis::List);
+        let later = (later.remove(&Some(link.to))?.clone(), Basis::List);
         let on_key = OnKey::between(table, key, cycle, link, earlier.clone(), later);
         (length > 1).then_some((Reason { link, on_key: Some(on_key) }, length))
     }
@@ -117,8 +126,14 @@ impl<'t> Reason<'t> {
 }
 
 impl<'t> OnKey<'t> {
-    fn of(table: &Table<'_>, key: &'t Key, cycle: &[Txn], link: Link) -> Option<OnKey<'t>> {
-        let (from, to, versions) = (link.edge.from, link.to, Versions::of(table, key));
+    fn of(
+        table: &Table<'_>,
+        key: &'t Key,
+        versions: &Versions,
+        cycle: &[Txn],
+        link: Link,
+    ) -> Option<OnKey<'t>> {
+        let (from, to) = (link.edge.from, link.to);
         if link.edge.kind == DependencyKind::WriteRead {
             let is_read = |it: &&Version| it.writer == Some(from) && it.readers.contains(&to);
             let earlier = versions.all.iter().find(is_read)?.clone();

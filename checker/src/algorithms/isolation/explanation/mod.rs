@@ -10,6 +10,7 @@ use self::edges::Reason;
 use super::cycle::{Class, Cycle, Shape};
 use super::graph::Link;
 use super::table::{Key, Table, Txn};
+use super::versions::VersionCache;
 use super::violation::Violation;
 use crate::AnomalyKind;
 use crate::finding::{Anomaly, Dependency};
@@ -98,12 +99,16 @@ fn bare_name(table: &Table<'_>, key: &Key) -> String {
 }
 
 /// Returns the transactions that show why `link` exists, besides its ends.
-pub(super) fn supporters(table: &Table<'_>, link: Link) -> Vec<Txn> {
-    Reason::of(table, &[], link).supporters()
+pub(super) fn supporters(table: &Table<'_>, cache: &mut VersionCache, link: Link) -> Vec<Txn> {
+    Reason::of(table, cache, &[], link).supporters()
 }
 
 /// Explains `violation`, which is one of `table`.
-pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
+pub(super) fn explain(
+    table: &Table<'_>,
+    cache: &mut VersionCache,
+    violation: &Violation,
+) -> Anomaly {
     let kind = violation.kind();
     let anomaly = match violation {
         Violation::Misread(key, misread) => {
@@ -118,7 +123,7 @@ pub(super) fn explain(table: &Table<'_>, violation: &Violation) -> Anomaly {
         Violation::Cycle(cycle) => {
             let mut members: Vec<Txn> = cycle.transactions().collect();
             members.sort_unstable();
-            let reasons = Reason::of_all(table, &members, cycle.links());
+            let reasons = Reason::of_all(table, cache, &members, cycle.links());
             let sources = reasons.iter().map(Reason::source);
             let txns = sources.chain(reasons.iter().flat_map(Reason::supporters));
             Witness::tell(table, txns, kind, |witness| {

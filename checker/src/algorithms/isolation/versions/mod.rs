@@ -11,6 +11,7 @@ mod registers;
 mod repeated;
 mod writes;
 
+use hashbrown::HashMap;
 use smallvec::SmallVec;
 
 pub(super) use self::repeated::{INITIAL, Repeated};
@@ -18,7 +19,7 @@ use super::ambiguity::AmbiguousList;
 use super::misread::{Misread, MisreadKind};
 use super::table::{Access, Key, Table, Txn};
 use crate::gaps::reason::{Reason, Undecided};
-use crate::ledger::Datum;
+use crate::ledger::{Datum, Text};
 use crate::level::ClientOrder;
 
 /// One state of a key.
@@ -106,6 +107,17 @@ pub(super) struct Versions {
     pub(super) list: Option<Box<AmbiguousList>>,
     /// Whether such a read of a list may show elements that were rolled back.
     pub(super) may_be_dirty: bool,
+}
+
+/// The versions of the keys of one table, each inferred on first use. Never iterated.
+#[derive(Default)]
+pub(super) struct VersionCache(HashMap<(Option<Text>, Datum), Versions>);
+
+impl VersionCache {
+    /// Returns the versions of `key`. *Requires* the same `table` in every call.
+    pub(super) fn get(&mut self, table: &Table<'_>, key: &Key) -> &Versions {
+        self.0.entry((key.database, key.name)).or_insert_with(|| Versions::of(table, key))
+    }
 }
 
 impl Versions {
