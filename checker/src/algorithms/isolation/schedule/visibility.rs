@@ -10,7 +10,10 @@
 //! Only a *stale* read can miss a write: one whose key is written again between its version and its
 //! transaction. In a good order these are few and close to that write. So reachability is computed on
 //! demand, for 128 reads in one sweep, instead of by vector clocks, which grow with the processes.
-//! Unless visibility depends on the order, later rounds check only the reads that repairs have affected.
+//!
+//! Unless visibility depends on the order, later rounds check only the reads that repairs have affected. A
+//! transaction sees nothing that follows it in any order. So a read without a miss can get one only if the
+//! writer of its version has moved in front of another.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -56,6 +59,16 @@ pub(super) struct Checked {
 }
 
 impl Checked {
+    /// Returns for each node whether it precedes, in the order `nodes`, one that it used to follow.
+    fn moved(&self, nodes: &[Node]) -> Vec<bool> {
+        let (mut has_moved, mut lowest) = (vec![false; self.positions.len()], ABSENT);
+        for &node in nodes.iter().rev() {
+            has_moved[node as usize] = self.positions[node as usize] > lowest;
+            lowest = lowest.min(self.positions[node as usize]);
+        }
+        has_moved
+    }
+
     /// Whether `reader`, which read the version of `source`, is known to see none of `writers`.
     fn covers(
         &self,
@@ -80,10 +93,11 @@ pub(super) struct Round<'a> {
     commits: Vec<Vec<u32>>,
     /// Under parallel snapshot isolation, the writers whose versions each transaction replaces.
     overwritten: Vec<SmallVec<Txn, 4>>,
-    /// The positions that each position sees directly, except through lists, and where those of each start.
+    /// The positions that are seen directly, except through lists.
     earlier: Vec<u32>,
-    starts: Vec<u32>,
-    /// Whether any read shows elements of a list.
+    /// For each position, the start and the end of its part of `earlier`. Zero until a sweep needs it.
+    parts: Vec<[u32; 2]>,
+    /// Whether any read at such a position shows elements of a list.
     has_lists: bool,
     /// The reads that are left, the earliest last.
     stale: Vec<StaleRead>,
@@ -114,8 +128,8 @@ impl<'a> Round<'a> {
                 SmallVec::new();
                 if has_overwrites { table.len() as usize } else { 0 }
             ],
-            earlier: Vec::with_capacity(4 * nodes.len()),
-            starts: Vec::with_capacity(nodes.len() + 1),
+            earlier: Vec::new(),
+            parts: vec![[0; 2]; nodes.len()],
             has_lists: false,
             stale: Vec::new(),
             has_miss: vec![false; table.len() as usize],
@@ -123,40 +137,57 @@ impl<'a> Round<'a> {
             nodes,
             positions,
         };
+        let has_moved = previous.map_or_default(|it| it.moved(&round.nodes));
         for position in 0..round.nodes.len() {
-            round.starts.push(round.earlier.len() as u32);
-            round.add_reads(round.nodes[position], previous);
-            round.add_writes(round.nodes[position], position as u32);
+            let node = round.nodes[position];
+            for read in reads.reads.get(node) {
+                let source = reads.sources(read).last().copied();
+                let is_affected = |checked: &Checked| {
+                    checked.has_miss[node as usize]
+                        || source.is_some_and(|it| has_moved[it as usize])
+                };
+                if previous.is_none_or(is_affected) {
+                    round.add_read(read, source, previous);
+                }
+            }
+            round.add_writes(node, position as u32);
         }
-        round.starts.push(round.earlier.len() as u32);
         round.stale.reverse();
         round
     }
 
-    /// Records what `node` sees directly, and its stale reads. *Requires* the writes of all earlier nodes.
-    fn add_reads(&mut self, node: Node, previous: Option<&Checked>) {
-        for from in self.view.client_predecessors(node) {
-            self.earlier.push(self.positions[from as usize]);
+    /// Records `read` if it is stale. *Requires* the writes of all nodes before its transaction.
+    fn add_read(&mut self, read: &Read, source: Option<Txn>, previous: Option<&Checked>) {
+        let position = source.map(|source| self.positions[source as usize]);
+        let commits = &self.commits[read.key as usize];
+        let mut start = commits.len();
+        while start > 0 && Some(commits[start - 1]) > position {
+            start -= 1;
         }
-        for read in self.reads.reads.get(node) {
-            let source = self.reads.sources(read).last().copied();
-            let position = source.map(|source| self.positions[source as usize]);
-            match position {
-                Some(position) if read.is_direct => self.earlier.push(position),
-                _ => self.has_lists |= position.is_some(),
-            }
-            let commits = &self.commits[read.key as usize];
-            let mut start = commits.len();
-            while start > 0 && Some(commits[start - 1]) > position {
-                start -= 1;
-            }
-            let writers = commits[start..].iter().map(|it| self.nodes[*it as usize]);
-            if start < commits.len() && !previous.is_some_and(|it| it.covers(node, source, writers))
-            {
-                self.stale
-                    .push(StaleRead { read: *read, newer: start as u32..commits.len() as u32 });
-            }
+        let writers = commits[start..].iter().map(|it| self.nodes[*it as usize]);
+        if start < commits.len() && !previous.is_some_and(|it| it.covers(read.txn, source, writers))
+        {
+            self.stale.push(StaleRead { read: *read, newer: start as u32..commits.len() as u32 });
         }
+    }
+
+    /// Returns the positions that the node at `position` sees directly, except through lists.
+    fn seen_from(&mut self, position: usize) -> &[u32] {
+        if self.parts[position][1] == 0 {
+            let (node, start) = (self.nodes[position], self.earlier.len() as u32);
+            let mut add = |from: Node| self.earlier.push(self.positions[from as usize]);
+            self.view.client_predecessors(node).for_each(&mut add);
+            self.overwritten.get(node as usize).into_iter().flatten().copied().for_each(&mut add);
+            for read in self.reads.reads.get(node) {
+                match self.reads.sources(read) {
+                    [source] if read.is_direct => add(*source),
+                    sources => self.has_lists |= !sources.is_empty(),
+                }
+            }
+            self.parts[position] = [start, self.earlier.len() as u32];
+        }
+        let [start, end] = self.parts[position];
+        &self.earlier[start as usize..end as usize]
     }
 
     fn add_writes(&mut self, node: Node, position: u32) {
@@ -169,7 +200,6 @@ impl<'a> Round<'a> {
                 (self.overwritten.get_mut(node as usize), commits.last())
             {
                 all.push(self.nodes[*last as usize]);
-                self.earlier.push(*last);
             }
             commits.push(position);
         }
@@ -262,11 +292,8 @@ impl<'a> Round<'a> {
     }
 
     /// Returns, for each position from `first` on, the reads of `batch` that see the node there.
-    fn sweep(&self, batch: &[StaleRead], first: u32) -> Vec<Mask> {
-        let index =
-            |node: Node| self.positions[node as usize].checked_sub(first).map(|it| it as usize);
-        let reader =
-            |stale: &StaleRead| index(stale.read.txn).expect("it follows the newer writes");
+    fn sweep(&mut self, batch: &[StaleRead], first: u32) -> Vec<Mask> {
+        let reader = |stale: &StaleRead| (self.positions[stale.read.txn as usize] - first) as usize;
         let mut masks = vec![0; reader(&batch[0]) + 1];
         for (bit, stale) in batch.iter().enumerate() {
             masks[reader(stale)] |= 1 << bit;
@@ -284,15 +311,16 @@ impl<'a> Round<'a> {
             if mask == 0 {
                 continue;
             }
-            let direct = self.starts[position] as usize..self.starts[position + 1] as usize;
-            for earlier in &self.earlier[direct] {
+            for earlier in self.seen_from(position) {
                 if let Some(earlier) = earlier.checked_sub(first) {
                     masks[earlier as usize] |= mask;
                 }
             }
             if self.has_lists {
                 let earlier = self.observed(self.nodes[position], first);
-                earlier.filter_map(index).for_each(|earlier| masks[earlier] |= mask);
+                let indexes =
+                    earlier.filter_map(|it| self.positions[it as usize].checked_sub(first));
+                indexes.for_each(|earlier| masks[earlier as usize] |= mask);
             }
         }
         masks
