@@ -6,13 +6,14 @@ use crate::level::{ClientOrder, Isolation, Level};
 
 /// Returns a logical time for each transaction of a history without real time: the middle between the
 /// earliest and the latest that its dependencies allow. Returns none if the order of the lines is
-/// plausible, or if no order is.
+/// plausible, or if no order is. It is plausible if dependencies point ahead by at most one transaction
+/// on average, as in a file that is sorted by invocation.
 pub(in crate::algorithms::isolation) fn estimate(table: &Table<'_>, graph: &Graph) -> Vec<u32> {
     let view =
         graph.view(Level { isolation: Isolation::ReadCommitted, order: ClientOrder::Process });
-    if table.has_real_time()
-        || (0..table.len()).all(|txn| view.predecessors(txn).all(|(from, _)| from < txn))
-    {
+    let lead =
+        |txn| view.predecessors(txn).map(move |(from, _)| u64::from(from.saturating_sub(txn)));
+    if table.has_real_time() || (0..table.len()).flat_map(lead).sum::<u64>() <= table.len().into() {
         return Vec::new();
     }
     let Some((mut order, committed)) = initial_order(table, view, &[], false) else {
