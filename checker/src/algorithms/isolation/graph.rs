@@ -68,7 +68,7 @@ pub(super) struct Fan {
 pub(super) struct Graph {
     transactions: u32,
     /// The edges of a node are `edges[starts[node]..starts[node + 1]]`.
-    starts: Vec<usize>,
+    starts: Vec<u32>,
     edges: Vec<Edge>,
 }
 
@@ -144,7 +144,9 @@ impl Graph {
         }
         links.push(builder.links);
         // A counting sort by target. Filling each range from its end leaves its start behind.
-        let (mut starts, mut total) = (vec![0; builder.nodes as usize + 1], 0);
+        let count: usize = links.iter().map(Vec::len).sum();
+        assert!(u32::try_from(count).is_ok(), "{count} edges must be fewer than 2^32");
+        let (mut starts, mut total) = (vec![0_u32; builder.nodes as usize + 1], 0);
         for link in links.iter().flatten() {
             starts[link.to as usize] += 1;
         }
@@ -153,10 +155,10 @@ impl Graph {
             *start = total;
         }
         let unset = Edge::new(0, DependencyKind::WriteWrite, ClientOrder::Any);
-        let mut edges = vec![unset; total];
-        for link in links.into_iter().flatten().rev() {
+        let mut edges = vec![unset; count];
+        for link in links.iter().flatten().rev() {
             starts[link.to as usize] -= 1;
-            edges[starts[link.to as usize]] = link.edge;
+            edges[starts[link.to as usize] as usize] = link.edge;
         }
         Graph { transactions: table.len(), starts, edges }
     }
@@ -170,7 +172,7 @@ impl Graph {
     }
 
     fn edges_to(&self, node: Node) -> &[Edge] {
-        &self.edges[self.starts[node as usize]..self.starts[node as usize + 1]]
+        &self.edges[self.starts[node as usize] as usize..self.starts[node as usize + 1] as usize]
     }
 
     /// Returns the transactions whose acknowledgements directly precede `junction` in real time.

@@ -88,7 +88,7 @@ impl<'l> Builder<'l> {
             flush(&mut buffer, &mut self.table.keys);
         }
         for key in &mut self.table.keys {
-            key.is_list = key.is_used_as_list();
+            key.is_list |= key.is_only_read_as_list();
         }
         self.table
     }
@@ -96,6 +96,7 @@ impl<'l> Builder<'l> {
 
 fn flush(buffer: &mut Vec<(usize, Access)>, keys: &mut [Key]) {
     for (index, access) in buffer.drain(..) {
+        keys[index].is_list |= access.action == Action::Append;
         keys[index].accesses.push(access);
     }
 }

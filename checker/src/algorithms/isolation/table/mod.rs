@@ -106,12 +106,10 @@ impl Key {
         }
     }
 
-    /// Whether the key is appended to, or never written and read as a list.
-    fn is_used_as_list(&self) -> bool {
-        let has = |action| self.accesses.iter().any(|access| access.action == action);
-        has(Action::Append)
-            || !has(Action::Write)
-                && self.accesses.iter().any(|it| matches!(it.value, Datum::List(_)))
+    /// Whether the key is never written, and read as a list.
+    fn is_only_read_as_list(&self) -> bool {
+        !self.accesses.iter().any(Access::is_write)
+            && self.accesses.iter().any(|it| matches!(it.value, Datum::List(_)))
     }
 
     /// Returns the steps of `txn` on this key.
