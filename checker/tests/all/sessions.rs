@@ -222,6 +222,15 @@ fn crashes_and_compare_and_sets_are_judged_as_by_every_order_of_versions() {
     assert!(good > scaled(5_000) && bad > scaled(5_000), "{good} {bad}");
 }
 
+#[test]
+fn a_causal_cycle_through_swaps_that_contradict_each_other_is_reported_as_those_swaps() {
+    let seed = 139_100;
+    let drawn = deeds(Draw { cas: 200, crashed: 150, ..DRAW }, &mut rng(seed));
+    let anomalies = judge(&drawn, &subset(seed % 16), seed / 16 % 3 == 0).anomalies;
+    let names: Vec<&str> = anomalies.iter().map(|it| it.name.as_str()).collect();
+    assert_eq!(names, ["cyclic version order"]);
+}
+
 fn names(deeds: &[Deed]) -> Vec<(String, usize)> {
     let finding = judge(deeds, &SessionGuarantee::ALL, false);
     finding.anomalies.into_iter().map(|a| (a.name, a.witness.len())).collect()

@@ -65,8 +65,11 @@ impl<'r, 'l> Blame<'r, 'l> {
         for read in &arrows.bare {
             self.tell_bare(arrows.promises, *read);
         }
+        let promises = [SessionGuarantee::WritesFollowReads];
+        // The circle may pass through several keys, and a simpler violation of any of them comes first.
         if let Some(circle) = &arrows.circle
-            && self.is_new(circle.0[0], &[SessionGuarantee::WritesFollowReads])
+            && !circle.0.iter().any(|step| self.is_known(*step, &promises))
+            && self.is_new(circle.0[0], &promises)
         {
             let kind = AnomalyKind::WritesFollowReads;
             let Anomaly { key, witness, because, .. } = cyclic_co(self.registers, circle);
@@ -74,16 +77,19 @@ impl<'r, 'l> Blame<'r, 'l> {
         }
     }
 
+    /// Whether a subset of `promises` was already reported as broken for the key of `step`.
+    fn is_known(&self, step: u32, promises: &[SessionGuarantee]) -> bool {
+        let mut known = self.known.get(&self.registers.step(step).key).into_iter().flatten();
+        known.any(|fewer| fewer.iter().all(|one| promises.contains(one)))
+    }
+
     /// Whether no subset of `promises` was already reported as broken for the key of `step`.
     /// Records `promises` if so, and returns false if they were reported for enough keys.
     fn is_new(&mut self, step: u32, promises: &[SessionGuarantee]) -> bool {
-        let known = self.known.entry(self.registers.step(step).key).or_default();
-        let explains =
-            |fewer: &Vec<SessionGuarantee>| fewer.iter().all(|one| promises.contains(one));
-        if known.iter().any(explains) {
+        if self.is_known(step, promises) {
             return false;
         }
-        known.push(promises.to_vec());
+        self.known.entry(self.registers.step(step).key).or_default().push(promises.to_vec());
         let count = self.counts.entry(promises.to_vec()).or_default();
         *count += 1;
         *count <= EXPLAINED
