@@ -66,11 +66,13 @@ pub type Place = SmallVec<u8, 64>;
 
 /// The storage key of the record of `key`, which has this token.
 pub fn place(keyspace: &str, token: Token, key: &[u8]) -> Place {
-    let bucket = Bucket::at(token).0.to_be_bytes();
+    let [high, low] = Bucket::at(token).0.to_be_bytes();
     let mut place = Place::with_capacity(keyspace.len() + key.len() + 4);
-    for part in [&[DATA], keyspace.as_bytes(), &[0], &bucket, key] {
-        place.extend(part);
-    }
+    place.push(DATA);
+    // Not `extend`, which copies byte by byte.
+    place.extend_from_slice_copy(keyspace.as_bytes());
+    place.extend_from_slice_copy(&[0, high, low]);
+    place.extend_from_slice_copy(key);
     place
 }
 
