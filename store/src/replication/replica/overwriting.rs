@@ -56,8 +56,8 @@ impl Replica {
         place: &Place,
         now_ms: u64,
     ) -> Result<Option<Bytes>, ReplicaError> {
-        let own = self.read_intact(place)?.map(Encoded::read).transpose()?;
-        Ok(own.and_then(|own| own.visible(now_ms)))
+        let Some(own) = self.read_intact(place)? else { return Ok(None) };
+        Ok(Encoded::read_visible(&own, now_ms)?)
     }
 
     /// Begins to write all of these, or none. The receiver gets the result when they are durable or

@@ -18,7 +18,6 @@ use super::format::DecodeError;
 use super::plain::Plain;
 use super::record::{Kind, Record};
 use crate::bug::Bug;
-use crate::operation::has_expired;
 
 /// A record in its encoded form; clones share the bytes.
 #[derive(Clone, Debug)]
@@ -132,12 +131,17 @@ impl Encoded {
     /// because the key may have been written again since.
     pub(crate) fn visible(&self, now_ms: u64) -> Option<Bytes> {
         match self.view() {
-            View::One(plain) => {
-                let is_live = !has_expired(plain.lifetime.expires_ms, now_ms);
-                plain.value.filter(|_| is_live).map(|value| self.bytes.slice_ref(value))
-            }
+            View::One(plain) => plain.visible(now_ms).map(|value| self.bytes.slice_ref(value)),
             View::Several(record) => record.greatest(),
         }
+    }
+
+    /// [`Encoded::read`] and [`Encoded::visible`], with one pass over `bytes`.
+    pub(crate) fn read_visible(bytes: &Bytes, now_ms: u64) -> Result<Option<Bytes>, DecodeError> {
+        Ok(match Plain::read(bytes) {
+            Some(plain) => plain.visible(now_ms).map(|value| bytes.slice_ref(value)),
+            None => Record::decode_shared(bytes)?.greatest(),
+        })
     }
 
     /// The expiry time of its value.
@@ -241,6 +245,7 @@ mod tests {
             Encoded::read(beyond.bytes().clone()).is_err(),
             "a node must refuse it from another"
         );
+        assert!(Encoded::read_visible(beyond.bytes(), 0).is_err());
     }
 
     proptest! {
@@ -251,6 +256,7 @@ mod tests {
             let record = mine.join(theirs);
             prop_assert_eq!(joined.bytes(), &record.encode());
             let read = Encoded::read(joined.bytes().clone()).unwrap();
+            prop_assert_eq!(Encoded::read_visible(read.bytes(), 0).unwrap(), read.visible(0));
             for encoded in [joined, read] {
                 prop_assert_eq!(encoded.digest(), record.digest());
                 prop_assert_eq!(encoded.kind(), record.kind());

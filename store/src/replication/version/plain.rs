@@ -15,6 +15,7 @@ use super::tag::Nonce;
 use crate::bug::Bug;
 use crate::cluster::ring::NodeId;
 use crate::mark::Mark;
+use crate::operation::has_expired;
 
 /// An encoded record with one value; the fields stand in the order in which two records are
 /// compared.
@@ -63,6 +64,11 @@ impl<'a> Plain<'a> {
     /// [`Record::decode`](super::Record::decode) would fail.
     pub fn read(bytes: &'a [u8]) -> Option<Plain<'a>> {
         read(bytes)
+    }
+
+    /// The value, unless it has expired.
+    pub(super) fn visible(&self, now_ms: u64) -> Option<&'a [u8]> {
+        self.value.filter(|_| !has_expired(self.lifetime.expires_ms, now_ms))
     }
 
     /// Whether `other` wins when the two records are joined.
