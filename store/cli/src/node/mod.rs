@@ -179,7 +179,12 @@ fn machine<H: TestHooks>(
 
 fn runtime(threads: u8) -> Result<Runtime, Failure> {
     let runtime = match threads {
-        1 => Builder::new_current_thread().enable_all().build(),
+        // A thread that sleeps as soon as it is idle is woken for nearly each request, and preempts the clients and
+        // nodes that share its core. While it yields instead, requests collect without a wake-up.
+        1 => Builder::new_current_thread()
+            .on_thread_park(std::thread::yield_now)
+            .enable_all()
+            .build(),
         _ => Builder::new_multi_thread().worker_threads(threads.into()).enable_all().build(),
     };
     runtime.context("failed to start the runtime").map_err(Failure::harness)
