@@ -47,7 +47,7 @@ pub enum Isolation {
 }
 
 impl Isolation {
-    /// The four isolations of SQL databases, the weakest first. [`Isolation::from_notes`] also has the others.
+    /// The four isolations of SQL databases, the weakest first. [`Isolation::all`] also has the others.
     pub const ALL: [Isolation; 4] = [
         Isolation::ReadUncommitted,
         Isolation::ReadCommitted,

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Clients stay in the harness, so that one clock orders the history. An agent opens no port, and exits when its
-//! connection closes. No node starts before [`Hosts::connect`] has checked every host.
+//! connection closes. No node starts before `Hosts::connect` has checked every host.
 
 pub mod agent;
 mod connection;
