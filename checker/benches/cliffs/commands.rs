@@ -12,7 +12,7 @@ use crate::report::{Cell, Cost};
 /// The commands in the order in which they run. `SIZE` stands for the size, which is 1 or 10.
 const COMMANDS: [(&str, &str); 6] = [
     ("planning", "run long-SIZE.yaml --plan-only --seed 1"),
-    ("run", "run busy-SIZE.yaml --seed 1 --results results-SIZE"),
+    ("run", "run busy-SIZE.yaml --seed 1 --results results-SIZE --keep all"),
     ("report", "report results-SIZE/busy/seed-1"),
     ("logs", "logs results-SIZE/busy/seed-1 --operations"),
     ("merge", "merge shards-SIZE --results merged-SIZE"),
