@@ -28,8 +28,8 @@ struct KeyspaceUnderFault {
 /// Returns N, R and W of a keyspace of the bundled store in one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let has_placement = cluster.supports(Capability::Placement); // It tells which nodes hold a key.
-    let is_supported = has_placement && cluster.datacentres.is_empty();
+    let is_bundled_store = cluster.supports(Capability::Placement); // Only it tells which nodes hold a key.
+    let is_supported = is_bundled_store && cluster.datacentres.is_empty();
     let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_supported)?;
     let Keyspace { n, r, w, .. } = *keyspace; // `r` and `w` are levels such as `quorum`; `of(n)` gives their count.
     let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|count| count as u32);

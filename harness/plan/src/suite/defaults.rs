@@ -34,8 +34,8 @@ impl ClusterSpec {
     /// Unsets the keys whose default depends on the target's capabilities. *Requires* a valid target.
     pub(super) fn unset_defaults_of_target(&mut self) {
         // `append-holes` lets a power loss drop any sector of an append. Only the bundled store has it on by default.
-        let default_holes = !self.supports(Capability::FileOperations); // External targets have that ability.
-        self.append_holes.take_if(|value| *value == default_holes);
+        let is_bundled_store = !self.supports(Capability::FileOperations); // External targets have it.
+        self.append_holes.take_if(|value| *value == is_bundled_store);
     }
 
     fn unset_store_defaults(&mut self) {

@@ -136,8 +136,8 @@ pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> ValidationRe
 /// Returns a suite as YAML. If its target is not the store, omits the store's keys, which would be rejected on reading.
 pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
     let text = references::to_yaml(suite)?;
-    let has_placement = suite.cluster.supports(Capability::Placement);
-    if has_placement {
+    let is_bundled_store = suite.cluster.supports(Capability::Placement);
+    if is_bundled_store {
         return Ok(text);
     }
     let mut document: serde_yaml::Value = serde_yaml::from_str(&text)?;
