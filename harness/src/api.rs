@@ -44,8 +44,9 @@ pub use {
     workloads::{
         BoxFuture, BrokenClient, ChaCha8Rng, CheckerCommand, Client, ClientOptions, Completion,
         Connector, Datatype, Driver, FinalReads, Generator, Invocation, Leadership, OperationKind,
-        Operations, OptionsError, OwnOperations, Protocol, RecoveryTracker, RunHooks, SplitReply,
-        Variation, Workload, WorkloadInfo, WorkloadOptions, antithesis::Assertions,
-        registry::register as register_workload, test_template::QuietRequests,
+        Operations, OptionalVariations, OptionsError, OwnOperations, Protocol, RecoveryTracker,
+        RunHooks, SplitReply, Variation, Workload, WorkloadInfo, WorkloadOptions,
+        antithesis::Assertions, registry::register as register_workload,
+        test_template::QuietRequests,
     },
 };

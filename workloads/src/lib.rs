@@ -117,5 +117,5 @@ pub use transactions::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
     TransactionProperty, WriteSkewOptions,
 };
-pub use variation::Variation;
+pub use variation::{OptionalVariations, Variation};
 pub use workload::{Workload, WorkloadInfo};

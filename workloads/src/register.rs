@@ -86,7 +86,7 @@ impl RegisterOptions {
         if self.delete_ratio > 0.0 || variation.adds_deletes {
             (self.delete_ratio, self.lives) = variation.deletes();
         }
-        self.long_values = variation.has_long_values
+        self.long_values = variation.allowed.long_values
             && variation.one_of("long values", ["no", "no", "no", "yes"]) == "yes";
         variation.is_searched = self.keys < 10;
     }

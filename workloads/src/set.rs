@@ -64,7 +64,7 @@ impl SetOptions {
     fn vary_options(&mut self, variation: &mut Variation<'_>) {
         (self.keys, self.ops_per_key) = variation.keys();
         self.read_ratio = variation.read_ratio();
-        if variation.has_causal_contexts {
+        if variation.allowed.causal_contexts {
             let adds = [
                 ("after-read", Adds::AfterRead),
                 ("chained", Adds::Chained),

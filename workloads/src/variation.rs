@@ -16,10 +16,37 @@ const KEYS: [(&str, (u64, u64)); 5] = [
 /// Keys that are in use before, during and after a fault.
 const LONG_LIVED: (&str, (u64, u64)) = ("long-lived", (12, 200));
 
+/// The variations that suit only some targets. By default, none is allowed.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "the variations are independent")]
+pub struct OptionalVariations {
+    /// Keys stay in use from before a fault until after it.
+    pub long_lived_keys: bool,
+    /// The option `long-values` is drawn. The clients must pad their values.
+    pub long_values: bool,
+    /// The option `adds` is drawn. The clients must send causal contexts.
+    pub causal_contexts: bool,
+    /// A workload gets 40 clients, which must be cheap to start.
+    pub many_clients: bool,
+    /// Each client stays with one node. Every node must accept every request.
+    pub pinned_clients: bool,
+}
+
+impl OptionalVariations {
+    /// Allows all variations.
+    pub const ALL: Self = Self {
+        long_lived_keys: true,
+        long_values: true,
+        causal_contexts: true,
+        many_clients: true,
+        pinned_clients: true,
+    };
+}
+
 /// Draws the options of one workload for one run. Its public fields tell the exploration how to
 /// vary the clients.
 #[non_exhaustive]
-#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct Variation<'a> {
     /// Average requests of one operation. The default rate is divided by it.
     pub requests: f64,
@@ -29,12 +56,8 @@ pub struct Variation<'a> {
     pub keeps_clients: bool,
     /// Whether registers get deletes although the suite has none.
     pub adds_deletes: bool,
-    /// Whether keys may stay in use from before a fault until after it.
-    pub has_long_lived_keys: bool,
-    /// Whether the clients act on `long-values`, so that it is drawn.
-    pub has_long_values: bool,
-    /// Whether the clients send causal contexts, so that `adds` is drawn.
-    pub has_causal_contexts: bool,
+    /// The optional variations that suit the target.
+    pub allowed: OptionalVariations,
     choose: &'a mut dyn FnMut(&str, &[String]) -> usize,
 }
 
@@ -46,9 +69,7 @@ impl<'a> Variation<'a> {
             is_searched: false,
             keeps_clients: false,
             adds_deletes: false,
-            has_long_lived_keys: false,
-            has_long_values: false,
-            has_causal_contexts: false,
+            allowed: OptionalVariations::default(),
             choose,
         }
     }
@@ -71,7 +92,7 @@ impl<'a> Variation<'a> {
     pub(crate) fn keys(&mut self) -> (u64, u64) {
         self.labelled(
             "keys",
-            KEYS.into_iter().chain(self.has_long_lived_keys.then_some(LONG_LIVED)),
+            KEYS.into_iter().chain(self.allowed.long_lived_keys.then_some(LONG_LIVED)),
         )
     }
 

@@ -10,7 +10,7 @@ use cluster::marks;
 use cluster::network::{CLIENT_PORT, PEER_PORT};
 use plan::Plan;
 use plan::configuration::Configuration;
-use plan::suite::store_options::BUNDLED_STORE_NAME;
+use plan::suite::store_options::{self, BUNDLED_STORE_NAME};
 use plan::suite::validate::PLANTED_BUGS;
 use plan::suite::{PlantedBug, Suite, ValidationError};
 use plan::targets::inspection::Inspector;
@@ -22,7 +22,7 @@ use plan::targets::{
 };
 use store::Bug;
 use store_cli::INSECURE_VARIABLE;
-use workloads::Protocol;
+use workloads::{OptionalVariations, Protocol};
 
 use crate::clients::StoreDriver;
 use crate::control::{self, BackgroundWork};
@@ -68,6 +68,9 @@ impl Target for BundledStore {
             ],
             needs_sandbox: false, // The store injects clock and disk faults itself.
             is_lightweight: true, // Nodes start fast and need little CPU.
+            store_options: store_options::keys().collect(),
+            tolerates_append_holes: true,
+            variations: OptionalVariations::ALL,
             is_schism_subcommand: true,
             rejects_foreign_data_dir: true,
             quorums,

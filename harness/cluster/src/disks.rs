@@ -78,7 +78,8 @@ impl Disk<'_> {
     /// Discards a random part of a killed node's unsynced writes. Also returns warnings about the simulation's limits.
     pub fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
         // With `append_holes`, any sector of an append can be lost on its own. `stream` names a random number stream.
-        let (seed, append_holes) = (Seed(self.plan.seed), self.plan.suite.cluster.append_holes);
+        let (seed, append_holes) =
+            (Seed(self.plan.seed), self.plan.suite.cluster.has_append_holes());
         let stream = format!("power/{fault}/{}", self.node.probe.node.name);
         self.node.runner.request(MachineRequest::LosePower { seed, stream, append_holes })
     }

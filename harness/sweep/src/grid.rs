@@ -9,7 +9,7 @@ use batch::write_text;
 use itertools::Itertools as _;
 use plan::suite::Suite;
 use plan::suite::store_options::to_yaml_without_ignored;
-use plan::targets::Capability;
+
 use results::sweep::{Expected, Heading};
 use settings::Policy;
 
@@ -73,13 +73,11 @@ impl Grid {
     }
 
     /// Returns a sentence that names the conflict-resolution policies in use. Only schism's own store has any.
-    /// It is the only target with the capability `Placement`: the harness knows which nodes hold a key.
     pub fn describe_policies(&self) -> String {
         let suites = self.cells.iter().map(|cell| &cell.suite);
-        let store_suites = suites.filter(|suite| suite.cluster.supports(Capability::Placement));
-        let keyspaces = store_suites.flat_map(|suite| {
+        let keyspaces = suites.flat_map(|suite| {
             let names = suite.workloads.iter().map(|config| config.workload.keyspace());
-            names.filter_map(|name| suite.cluster.keyspaces.get(name))
+            names.filter_map(|name| suite.cluster.keyspace(name))
         });
         let policies = keyspaces.map(|keyspace| match keyspace.policy {
             Policy::Register => {

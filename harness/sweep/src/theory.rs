@@ -9,7 +9,7 @@
 
 use checker::pbs::PartialQuorum;
 use plan::suite::Suite;
-use plan::targets::Capability;
+
 use results::sweep::Expected::{self, Breaks, Holds, MayBreak};
 use settings::{Keyspace, Policy, Quorum, Sync};
 use workloads::WorkloadSpec;
@@ -25,12 +25,10 @@ struct KeyspaceUnderFault {
     fault: Fault,
 }
 
-/// Returns N, R and W of a keyspace of the bundled store in one data centre.
+/// Returns N, R and W of a keyspace, if the suite sets them and has one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let is_bundled_store = cluster.supports(Capability::Placement); // Only it tells which nodes hold a key.
-    let is_supported = is_bundled_store && cluster.datacentres.is_empty();
-    let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_supported)?;
+    let keyspace = cluster.keyspace(keyspace).filter(|_| cluster.datacentres.is_empty())?;
     let Keyspace { n, r, w, .. } = *keyspace; // `r` and `w` are levels such as `quorum`; `of(n)` gives their count.
     let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|count| count as u32);
     Some(PartialQuorum { replicas, read, write })

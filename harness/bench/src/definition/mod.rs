@@ -28,7 +28,7 @@ use plan::references;
 use plan::suite::{
     DURATION_MAX, PathSegment, Suite, SuiteError, ValidationError, require_keyspace, yaml_path,
 };
-use plan::targets::Capability;
+
 use results::Percentile;
 use settings::{Keyspace, Policy};
 use workloads::Protocol;
@@ -114,9 +114,8 @@ impl Benchmark {
         let Benchmark { suite, keyspace, .. } = &mut benchmark;
         // Apply `-n`, `-r`, `-w` and `--policy`. `is_external` means that the servers are already running.
         options.replication.apply(suite, keyspace, options.is_external)?;
-        // The bundled store (the target with `Placement`) has its own commands for *siblings*: concurrent versions.
-        let settings = suite.cluster.keyspaces.get(keyspace.as_str());
-        if suite.cluster.supports(Capability::Placement) && settings.is_some_and(has_siblings) {
+        // A keyspace that keeps *siblings* (concurrent versions) has its own commands.
+        if suite.cluster.keyspace(keyspace).is_some_and(has_siblings) {
             benchmark.protocol = BenchProtocol::Siblings(Arc::default());
         }
         Ok(benchmark)
@@ -192,7 +191,7 @@ impl Benchmark {
         require_within("warm-up", self.warm_up, Duration::ZERO, DURATION_MAX)?;
         require_within("duration", self.duration, DURATION_MIN, DURATION_MAX)?;
         require_within("timeout", self.timeout, DURATION_MIN, DURATION_MAX)?;
-        if !is_external && self.suite.cluster.supports(Capability::Placement) {
+        if !is_external && self.suite.cluster.uses_keyspaces() {
             require_keyspace(&self.suite, &self.keyspace, yaml_path!["bench", "keyspace"])?;
         }
         let uses_registers = matches!(self.protocol, BenchProtocol::Registers(_));

@@ -4,7 +4,7 @@
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
 use plan::suite::{Suite, validate_cluster};
-use plan::targets::Capability;
+
 use plan::words::parse_variant;
 use settings::{Keyspace, Level, Policy};
 
@@ -34,7 +34,7 @@ impl Replication {
         }
         let cluster = &mut suite.cluster;
         ensure!(
-            cluster.supports(Capability::Placement), // The harness knows which nodes hold a key.
+            cluster.uses_keyspaces(),
             "-n, -r, -w and --policy need the bundled store, not {}",
             cluster.target_name()
         );

@@ -76,7 +76,7 @@ pub(crate) enum MachineRequest {
     /// Simulates a power loss: keeps only a random part of the unsynced writes. `stream` names the sequence of
     /// random numbers to derive from `seed`. With `append_holes`, any sector of appended data can be lost on its own.
     /// Returns a `LossReport` of what was lost, and a list of what the simulation could not model.
-    LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
+    LosePower { seed: Seed, stream: String, append_holes: bool },
     /// Replaces the data with crash state number n: one of the disk contents that a crash during the recorded writes
     /// can leave under the file system `Model`. Returns `RestoredState`.
     RestoreCrashState(Model, usize),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use settings::{Keyspace, Limits};
 
 use super::{ClusterSpec, Suite, store_options};
-use crate::targets::{Capability, DEFAULT_PORT, TargetSpec};
+use crate::targets::{DEFAULT_PORT, TargetSpec};
 
 impl Suite {
     /// Unsets the keys that equal their default, except those that `unset_defaults_of_target` handles.
@@ -31,11 +31,10 @@ impl Suite {
 }
 
 impl ClusterSpec {
-    /// Unsets the keys whose default depends on the target's capabilities. *Requires* a valid target.
+    /// Unsets the keys whose default depends on the target. *Requires* a valid target.
     pub(super) fn unset_defaults_of_target(&mut self) {
-        // `append-holes` lets a power loss drop any sector of an append. Only the bundled store has it on by default.
-        let is_bundled_store = !self.supports(Capability::FileOperations); // External targets have it.
-        self.append_holes.take_if(|value| *value == is_bundled_store);
+        let default = self.target().info.tolerates_append_holes;
+        self.append_holes.take_if(|value| *value == default);
     }
 
     fn unset_store_defaults(&mut self) {

@@ -92,6 +92,11 @@ store_options! {
     scale: Policy = None,
 }
 
+/// Returns the keys of all options, as suites spell them.
+pub fn keys() -> impl Iterator<Item = String> {
+    FIELDS.iter().map(|field| field.replace('_', "-"))
+}
+
 /// Moves the options under `target.schism` into the fields of `cluster`.
 pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
     let Some(TargetSpec::Described(target)) = &mut cluster.target else { return Ok(()) };
@@ -116,13 +121,12 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
 /// Rejects an option `cluster.KEY` in the suite `text` if the target ignores it, or if the other form overrides it.
 pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> ValidationResult {
     let target = cluster.target();
-    let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
-    let error = keys.find_map(|key| {
+    let error = keys().find_map(|key| {
         let path = yaml_path!["cluster", key.as_str()];
         locate(text, path)?; // Skip the options that `text` does not set.
-        // Only the bundled store has `Placement`. `spares` also applies to other targets whose members can change.
-        let needed = if key == "spares" { Capability::Membership } else { Capability::Placement };
-        let reason = if target.supports(needed) {
+        // The harness itself applies `spares`, to any target whose members can change.
+        let has_spares = key == "spares" && target.supports(Capability::Membership);
+        let reason = if has_spares || cluster.applies_store_option(&key) {
             path_as_written(text, path)
                 .map(|_| format!("cluster.target.{BUNDLED_STORE_NAME} sets it too"))?
         } else {
@@ -133,16 +137,18 @@ pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> ValidationRe
     error.map_or(Ok(()), |error| Err(error.help("remove it")))
 }
 
-/// Returns a suite as YAML. If its target is not the store, omits the store's keys, which would be rejected on reading.
+/// Returns a suite as YAML. Omits the options that its target ignores, which would be rejected on reading.
 pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
     let text = references::to_yaml(suite)?;
-    let is_bundled_store = suite.cluster.supports(Capability::Placement);
-    if is_bundled_store {
+    // Only these options are serialized even if they have their default.
+    let mut ignored = vec!["sync", "timeout", "keyspaces"];
+    ignored.retain(|key| !suite.cluster.applies_store_option(key));
+    if ignored.is_empty() {
         return Ok(text);
     }
     let mut document: serde_yaml::Value = serde_yaml::from_str(&text)?;
     if let Some(cluster) = document["cluster"].as_mapping_mut() {
-        cluster.retain(|key, _| !matches!(key.as_str(), Some("sync" | "timeout" | "keyspaces")));
+        cluster.retain(|key, _| !ignored.iter().any(|ignored| key == ignored));
     }
     serde_yaml::to_string(&document)
 }
@@ -150,7 +156,7 @@ pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
 /// Converts the YAML path `cluster.KEY…` to `cluster.target.schism.KEY…`, if `text` uses that form.
 pub(super) fn path_as_written(text: &str, path: &[PathSegment]) -> Option<Vec<PathSegment>> {
     let key = path.iter().position(|segment| *segment == "cluster".into())? + 1;
-    FIELDS.iter().find(|field| path.get(key) == Some(&field.replace('_', "-").as_str().into()))?;
+    keys().find(|option| path.get(key) == Some(&option.as_str().into()))?;
     let nested = [&path[..key], yaml_path!["target", BUNDLED_STORE_NAME], &path[key..]].concat();
     // If `target` is a scalar, `locate` returns its position for any path below it, so compare the two.
     let position = locate(text, nested.get(..key + 3)?)?;

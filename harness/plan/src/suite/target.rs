@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use settings::Keyspace;
+
 use super::{ClusterSpec, NODES_MAX, Suite, ValidationResult};
 use crate::Plan;
 use crate::targets::{Capability, Description, ResolvedTarget, TargetSpec};
@@ -81,9 +83,28 @@ impl ClusterSpec {
     }
 
     /// Whether a run must show that tombstones were removed ("reaped"). The suite asks for that with `reap-every`.
-    /// The check also needs `Capability::Placement`, which means that the harness knows which nodes hold each key.
     pub fn must_reap_tombstones(&self) -> bool {
-        self.reap_every.is_some() && self.supports(Capability::Placement)
+        self.reap_every.is_some() && self.applies_store_option("reap-every")
+    }
+
+    /// Whether the target applies the store option `key`.
+    pub(super) fn applies_store_option(&self, key: &str) -> bool {
+        self.target().info.store_options.iter().any(|option| option == key)
+    }
+
+    /// Whether the target takes its replica counts, quorums and conflict policies from the key `keyspaces`.
+    pub fn uses_keyspaces(&self) -> bool {
+        self.applies_store_option("keyspaces")
+    }
+
+    /// Returns the settings of the keyspace `name`, if the suite has them and the target applies them.
+    pub fn keyspace(&self, name: &str) -> Option<&Keyspace> {
+        self.keyspaces.get(name).filter(|_| self.uses_keyspaces())
+    }
+
+    /// Whether a power loss can lose any sector of an append: the key `append-holes`, or the target's default.
+    pub fn has_append_holes(&self) -> bool {
+        self.append_holes.unwrap_or_else(|| self.target().info.tolerates_append_holes)
     }
 }
 

@@ -163,7 +163,7 @@ fn validate_workloads(suite: &Suite) -> ValidationResult {
         let name = spec.build().describe().name;
         let path = yaml_path!["workloads", index, "workload", name];
         let has_keyspace = !matches!(spec.without_check_command(), WorkloadSpec::TestTemplate(_));
-        if has_keyspace && suite.cluster.supports(Capability::Placement) {
+        if has_keyspace && suite.cluster.uses_keyspaces() {
             require_keyspace(suite, keyspace, path)?;
         }
         if !used_keyspaces.insert(keyspace) {

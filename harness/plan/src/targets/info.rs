@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use sandbox::network::fabric::Interface;
-use workloads::{Driver, Protocol};
+use workloads::{Driver, OptionalVariations, Protocol};
 
 use super::{Capability, DEFAULT_PORT, IsolatedRead, MarkSource, NodeContext, NodeGroup, Quorums};
 
@@ -45,6 +45,13 @@ pub struct TargetInfo {
     /// Whether its nodes start and detect failures within a second, and need little CPU for an operation. Sweeps
     /// and explorations then use shorter times and higher rates.
     pub is_lightweight: bool,
+    /// The [store options](crate::suite::StoreOptions) that the target applies, by their keys, such as `keyspaces`.
+    /// A suite that sets any other is rejected.
+    pub store_options: Vec<String>,
+    /// Whether it recovers from an append that lost a sector in its middle. This is the default of `append-holes`.
+    pub tolerates_append_holes: bool,
+    /// The further ways in which `schism explore` may vary its workloads.
+    pub variations: OptionalVariations,
     /// Whether the server is a subcommand of `schism`. To test another build, that build's `schism` must do the run.
     pub is_schism_subcommand: bool,
     /// Whether a node exits with code 254 or 255 if it rejects its data directory, such as that of another node.
@@ -86,6 +93,9 @@ impl TargetInfo {
             relaunches_on_upgrade: false,
             needs_sandbox: true,
             is_lightweight: false,
+            store_options: Vec::new(),
+            tolerates_append_holes: false,
+            variations: OptionalVariations::default(),
             is_schism_subcommand: false,
             rejects_foreign_data_dir: false,
             is_always_caught_up: false,

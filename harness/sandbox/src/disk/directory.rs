@@ -150,11 +150,10 @@ impl DataDirectory {
     /// Discards unsynced writes. Also returns the limits of the simulation that bear on the result.
     pub fn lose_power(
         &self,
-        append_holes: Option<bool>,
+        append_holes: bool,
         rng: &mut ChaCha8Rng,
     ) -> Result<(LossReport, Vec<&'static str>)> {
-        let has_holes = append_holes.unwrap_or(self.mounted.is_none());
-        let remains = if has_holes { Remains::Some } else { Remains::Ordered };
+        let remains = if append_holes { Remains::Some } else { Remains::Ordered };
         self.change("discard unsynced writes in", || {
             if let Some(disk) = &self.mounted {
                 let lost = disk.discard_unsynced(remains, rng)?;

@@ -10,7 +10,7 @@ use plan::impairment::Impairment;
 use plan::registry;
 use plan::suite::variables::VariableValues;
 use plan::suite::{Suite, spread_replicas};
-use plan::targets::{BuiltInTarget, Capability, Description, TargetSpec};
+use plan::targets::{BuiltInTarget, Description, TargetSpec};
 use results::sweep::dynamo::Datacentre;
 
 use super::{DynamoOptions, SweepSubject};
@@ -47,7 +47,7 @@ impl DynamoOptions {
         let variable_override = requested_n.filter(|_| n_variable.is_some());
         values.extend(variable_override.map(|n| ("n".to_owned(), n.to_string())));
         let mut suite = subject.parse(&values)?;
-        let sets_n_per_keyspace = suite.cluster.supports(Capability::Placement);
+        let sets_n_per_keyspace = suite.cluster.uses_keyspaces();
         let suite_n = n_variable.and_then(|text| text.parse().ok());
         let n_or_default =
             requested_n.or(suite_n).or((!subject.is_user_suite).then_some(DEFAULT_REPLICAS));

@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 use plan::suite::variables::VariableValues;
 use plan::suite::{Suite, variables};
-use plan::targets::{Capability, Quorums};
+use plan::targets::Quorums;
 use workloads::Level;
 
 /// The database under test: the bundled store, a built-in external target, or the cluster of the user's suite.
@@ -19,7 +19,7 @@ pub struct SweepSubject {
 /// Where R and W are set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum QuorumControl {
-    /// In the settings of each keyspace (a key prefix). Targets that have keyspaces report `Capability::Placement`.
+    /// In the settings of each keyspace (a key prefix).
     Keyspace,
     /// In each request.
     Request,
@@ -57,7 +57,7 @@ impl SweepSubject {
     pub(super) fn quorum_control(&self, suite: &Suite) -> Result<(QuorumControl, Quorums)> {
         let mut quorums = suite.cluster.target().info.quorums.clone();
         let variables = self.variables()?;
-        let quorum_control = if suite.cluster.supports(Capability::Placement) {
+        let quorum_control = if suite.cluster.uses_keyspaces() {
             QuorumControl::Keyspace
         } else if quorums.per_request {
             QuorumControl::Request

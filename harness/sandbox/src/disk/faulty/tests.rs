@@ -457,7 +457,7 @@ fn an_undone_truncation_can_leave_zeros() {
         let disk = FaultyDisk::open(data.path(), &home.path().join("orders")).unwrap();
         disk.open(&path).unwrap().set_len(3).unwrap();
         drop(disk);
-        data.lose_power(None, &mut ChaCha8Rng::seed_from_u64(seed)).unwrap();
+        data.lose_power(true, &mut ChaCha8Rng::seed_from_u64(seed)).unwrap();
         fs::read(path).unwrap() == b"old\0\0"
     };
     assert!((0..100).any(leaves_zeros));

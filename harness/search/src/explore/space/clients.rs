@@ -10,7 +10,7 @@ use plan::suite::{
 };
 use plan::targets::Capability;
 use serde_json::json;
-use workloads::{Datatype, Variation};
+use workloads::{Datatype, OptionalVariations, Variation};
 
 use super::Choices;
 
@@ -66,8 +66,7 @@ pub fn vary(suite: &mut Suite, choices: &mut Choices) {
         let is_per_node = load.placement == Placement::PerNode;
         let clients_min =
             if is_per_node { load.clients.min(suite.cluster.nodes as u32) } else { 1 };
-        let is_bundled_store = target.supports(Capability::Placement); // Only it reports which nodes hold a key.
-        vary_workload(load, is_bundled_store, adds_deletes, suite.phases.warm_up, choices);
+        vary_workload(load, target.info.variations, adds_deletes, suite.phases.warm_up, choices);
         load.clients = load.clients.max(clients_min);
     }
 }
@@ -87,7 +86,7 @@ pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
 /// Randomizes one workload's options, and then its clients. `adds_deletes` adds deletes to a workload of registers.
 fn vary_workload(
     load: &mut Load,
-    is_bundled_store: bool,
+    allowed: OptionalVariations,
     adds_deletes: bool,
     warm_up: Duration,
     choices: &mut Choices,
@@ -98,16 +97,14 @@ fn vary_workload(
         |choice: &str, labels: &[String]| choices.choose(&name(choice), labels.iter().zip(0..));
     // A `Variation` tells the workload which options it may draw, and brings back its limits on the clients.
     let mut variation = Variation::new(&mut choose);
-    variation.has_long_lived_keys = is_bundled_store;
-    variation.has_long_values = is_bundled_store;
-    variation.has_causal_contexts = is_bundled_store;
+    variation.allowed = allowed;
     variation.adds_deletes = adds_deletes;
     load.workload.vary(&mut variation);
     // `requests` is the average number per operation. `is_searched` says that a checker searches for a valid order of
     // the operations. With `keeps_clients`, the clients must stay as the suite has them.
     let Variation { requests, is_searched, keeps_clients: false, .. } = variation else { return };
     // A few clients soon all block on a partitioned node, so try 40 too, unless that would overwhelm such a search.
-    let many_clients = (is_bundled_store && !is_searched).then_some(40);
+    let many_clients = (allowed.many_clients && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(many_clients));
     let base_rate =
         load.rate.as_ref().map_or(DEFAULT_RATE / requests, |rate| rate.highest_since(warm_up));
@@ -115,7 +112,7 @@ fn vary_workload(
     load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, OPEN_LOOP_RATE_MAX)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
-    let may_pin_clients = is_bundled_store && load.placement == Placement::Any;
+    let may_pin_clients = allowed.pinned_clients && load.placement == Placement::Any;
     if may_pin_clients && choices.one_in(&name("clients stay with a node"), 2) {
         load.placement = Placement::PerNode;
     }
