@@ -259,7 +259,11 @@ impl Experiments<'_> {
             options["checkers"] = json!(["stale-reads"]);
             options["final-keys"] = json!(10);
         } else if self.is_lightweight() {
-            // Availability depends on where a key's replicas are, so keys change often.
+            // Availability depends on where a key's replicas are, so keys change often. But a key must stay in use for
+            // as long as a write can take, or no read would follow that write and could be stale.
+            let operations =
+                self.timeout(Fault::Partition).as_secs_f64() * f64::from(keyspace.rate);
+            options["keys"] = json!((operations as u64).div_ceil(4).max(8));
             options["ops-per-key"] = json!(4);
         } else {
             // Final reads are slow, so a key is used longer. Many keys at once avoid write conflicts.

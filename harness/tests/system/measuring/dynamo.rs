@@ -139,7 +139,7 @@ fn a_target_whose_quorums_are_not_as_strict_as_it_claims_fails() {
 fn a_cut_link_leaves_local_quorums_to_both_data_centres_and_global_ones_to_the_larger() {
     let scratch = Scratch::new();
     let line = "sweep dynamo --datacentres 3,2 --r LOCAL_QUORUM,QUORUM --w LOCAL_QUORUM,QUORUM \
-                --fault partition --seeds 1 --lasting 2s --rate 60 --delay 20ms";
+                --fault partition --seeds 1 --lasting 4s --rate 30 --delay 20ms";
     let (code, results) = sweep_until_known(&scratch, line, 4);
     assert!(matches!(code, Some(0 | 2)), "{code:?}: {results}");
     let row = |level: &str| {
