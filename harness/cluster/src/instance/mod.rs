@@ -51,6 +51,8 @@ pub struct Instance {
     clock: Option<ClockController>,
     /// Skews time by patching the vDSO, for servers that bypass the preloaded clock library, as Go programs do.
     vdso_clock: Option<VdsoClock>,
+    /// Holds a link to `directory`, if the clock library cannot be preloaded by its real path.
+    link_directory: Option<tempfile::TempDir>,
     /// The assertions that an external server has reported through the SDK of the Antithesis testing platform.
     assertions: Option<AssertionLog>,
     /// The directory with the control files for disk faults, if the plan has any.

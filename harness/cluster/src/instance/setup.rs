@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::os::fd::{AsFd as _, OwnedFd};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -10,13 +11,16 @@ use anyhow::{Context, Result, ensure};
 use nix::sys::signal::Signal;
 use nix::unistd::{AccessFlags, access};
 use plan::targets::StopSignal;
-use sandbox::clock::{ClockController, PRELOAD, VdsoClock, find_program, preloaded_environment};
+use sandbox::clock::{
+    ClockController, PRELOAD, VdsoClock, can_preload_from, find_program, preloaded_environment,
+};
 use sandbox::disk::DataDirectory;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::image::Rootfs;
 use sandbox::network::silence::PacketBlocker;
 use sandbox::process::StartOptions;
 use serde::{Deserialize, Serialize};
+use tempfile::TempDir;
 
 use super::{Footprint, Instance, data_directory_of, write_file};
 
@@ -93,6 +97,7 @@ impl Instance {
             clock,
             fault_dir,
             vdso_clock: None,
+            link_directory: None,
             assertions: None,
             process: None,
             data,
@@ -159,18 +164,39 @@ impl Instance {
         arguments.extend(self.fault_dir.iter().flat_map(|path| option("--disk-faults", path)));
     }
 
+    /// Returns a path without special characters, by which the server reaches the node's directory.
+    fn link_home(&mut self) -> Result<PathBuf> {
+        if let Some(rootfs) = &self.rootfs {
+            return rootfs.link_home();
+        }
+        // `TMPDIR` may have special characters too.
+        let directory = self.link_directory.insert(TempDir::with_prefix_in("schism-", "/tmp")?);
+        let link = directory.path().join("node");
+        symlink(self.directory.canonicalize()?, &link)?;
+        Ok(link)
+    }
+
     fn install_fault_injection(
         &mut self,
         program: &Path,
         port: u16,
         records_disk: bool,
     ) -> Result<()> {
+        let needs_link = self.clock.is_some() && !can_preload_from(&self.directory.canonicalize()?);
+        let link = needs_link.then(|| self.link_home()).transpose();
+        let link = link.context("failed to make a link for the clock library")?;
         if let Some(clock) = &self.clock {
             let preloaded = match &self.rootfs {
                 Some(rootfs) => Some(rootfs.variable(PRELOAD)),
                 None => self.start_options.environment.get(PRELOAD).map(String::as_str),
             };
-            let variables = preloaded_environment(program.as_ref(), clock.path(), port, preloaded)?;
+            let variables = preloaded_environment(
+                program.as_ref(),
+                clock.path(),
+                link.as_deref(),
+                port,
+                preloaded,
+            )?;
             self.start_options.environment.extend(variables);
             if let Some(rootfs) = &self.rootfs {
                 rootfs.share_file(clock.path())?;

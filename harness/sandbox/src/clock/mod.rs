@@ -40,7 +40,7 @@ mod vdso;
 pub use controller::ClockController;
 pub use format::{SKEWS_MAX, Slots};
 pub use linkage::find_program;
-pub use preload::{PRELOAD, PreloadError, preload, preloaded_environment};
+pub use preload::{PRELOAD, PreloadError, can_preload_from, preload, preloaded_environment};
 pub use reader::ClockReader;
 pub use reading::Reading;
 pub use vdso::VdsoClock;

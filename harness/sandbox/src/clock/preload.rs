@@ -51,7 +51,7 @@ pub enum PreloadError {
     )]
     Static(PathBuf),
     /// The path of the library contains a separator of `LD_PRELOAD`.
-    #[error("{0} contains a space or a colon, so the library cannot be preloaded from there")]
+    #[error("{0} contains a space, a colon or `$`, so the library cannot be preloaded from there")]
     Path(PathBuf),
     /// The clock's file does not exist, or the library cannot be written beside it.
     #[error("failed to prepare {path}: {source}")]
@@ -65,16 +65,18 @@ pub enum PreloadError {
 
 /// Returns the environment variables with which `program` uses the clock of `clock_file`, as
 /// [`preload`] sets them. Wrong times are counted only in processes that serve `port`. `others` is the
-/// `LD_PRELOAD` of the program, unless it inherits that of the harness.
+/// `LD_PRELOAD` of the program, unless it inherits that of the harness. `link` is another path of the file's
+/// directory, which the program needs unless [`can_preload_from`] accepts that directory.
 pub fn preloaded_environment(
     program: &OsStr,
     clock_file: &Path,
+    link: Option<&Path>,
     port: u16,
     others: Option<&str>,
 ) -> Result<Vec<(String, String)>, PreloadError> {
     let mut command = Command::new(program);
     command.envs(others.map(|it| (PRELOAD, it)));
-    match preload(&mut command, clock_file) {
+    match load(SHIM, &mut command, clock_file, link) {
         // Its vDSO is patched instead.
         Err(PreloadError::Static(_)) => return Ok(Vec::new()),
         result => result?,
@@ -92,10 +94,20 @@ fn text(text: &OsStr) -> String {
 /// [`ClockController`](super::ClockController) has created. The library is written beside that file, with `.so`
 /// appended to its name.
 pub fn preload(command: &mut Command, clock_file: &Path) -> Result<(), PreloadError> {
-    load(SHIM, command, clock_file)
+    load(SHIM, command, clock_file, /* link */ None)
 }
 
-fn load(shim: &[u8], command: &mut Command, clock_file: &Path) -> Result<(), PreloadError> {
+/// Whether `LD_PRELOAD` can name `path`. It has no way to escape its separators, and `$` begins a substitution.
+pub fn can_preload_from(path: &Path) -> bool {
+    !path.as_os_str().as_bytes().iter().any(|byte| b" :$".contains(byte))
+}
+
+fn load(
+    shim: &[u8],
+    command: &mut Command,
+    clock_file: &Path,
+    link: Option<&Path>,
+) -> Result<(), PreloadError> {
     if shim.is_empty() {
         return Err(PreloadError::NotBuilt);
     }
@@ -112,7 +124,9 @@ fn load(shim: &[u8], command: &mut Command, clock_file: &Path) -> Result<(), Pre
     // The program may be started in another directory, so the path must be absolute.
     let clock = clock_file.canonicalize().map_err(failed(clock_file))?;
     let library = clock.with_added_extension("so");
-    if library.as_os_str().as_bytes().iter().any(|byte| b" :".contains(byte)) {
+    let visible_clock =
+        link.zip(clock.file_name()).map_or(clock.clone(), |(link, name)| link.join(name));
+    if !can_preload_from(&visible_clock) {
         return Err(PreloadError::Path(library));
     }
     // Written under another name first, because a program that has the library loaded must not see
@@ -120,12 +134,12 @@ fn load(shim: &[u8], command: &mut Command, clock_file: &Path) -> Result<(), Pre
     let fresh = clock.with_added_extension("so.new");
     std::fs::write(&fresh, shim).map_err(failed(&fresh))?;
     std::fs::rename(&fresh, &library).map_err(failed(&library))?;
-    let mut preloaded = library.into_os_string();
+    let mut preloaded = visible_clock.with_added_extension("so").into_os_string();
     if let Some(others) = inherited(command).filter(|it| !it.is_empty()) {
         preloaded.push(":");
         preloaded.push(others);
     }
-    command.env(PRELOAD, preloaded).env(CLOCK, clock);
+    command.env(PRELOAD, preloaded).env(CLOCK, visible_clock);
     Ok(())
 }
 
@@ -144,7 +158,7 @@ mod tests {
 
     #[test]
     fn who_has_no_shim_is_told_how_to_get_one() {
-        let told = load(&[], &mut Command::new("date"), Path::new("clock")).unwrap_err();
+        let told = load(&[], &mut Command::new("date"), Path::new("clock"), None).unwrap_err();
         assert!(told.to_string().contains("install one (Debian: gcc)"), "{told}");
     }
 
@@ -154,7 +168,7 @@ mod tests {
         let hand = ClockController::create(&home.path().join("clock")).unwrap();
         let mut command = Command::new("date");
         command.env(PRELOAD, "other.so");
-        load(b"a shim", &mut command, hand.path()).unwrap();
+        load(b"a shim", &mut command, hand.path(), None).unwrap();
         let shim = hand.path().canonicalize().unwrap().with_extension("so");
         assert_eq!(inherited(&command), Some(format!("{}:other.so", shim.display()).into()));
         assert_eq!(std::fs::read(shim).unwrap(), b"a shim");
@@ -166,9 +180,10 @@ mod tests {
     fn a_path_the_linker_would_split_is_refused() {
         let home = tempfile::tempdir().unwrap();
         let hand = ClockController::create(&home.path().join("a clock")).unwrap();
-        let told = load(b"a shim", &mut Command::new("date"), hand.path()).unwrap_err();
+        let told = load(b"a shim", &mut Command::new("date"), hand.path(), None).unwrap_err();
         assert!(matches!(told, PreloadError::Path(_)), "{told}");
-        let told = load(b"a shim", &mut Command::new("date"), Path::new("nowhere")).unwrap_err();
+        let told =
+            load(b"a shim", &mut Command::new("date"), Path::new("nowhere"), None).unwrap_err();
         assert!(told.to_string().starts_with("failed to prepare nowhere: "), "{told}");
     }
 }

@@ -164,6 +164,16 @@ impl Rootfs {
         if self.has_real_users() { permit(path, 0o666) } else { Ok(()) }
     }
 
+    /// Makes a symbolic link to the node's directory in the container's root directory, and returns its path there.
+    pub fn link_home(&self) -> Result<PathBuf> {
+        let link = PathBuf::from("/.schism-node");
+        std::os::unix::fs::symlink(
+            self.home.canonicalize()?,
+            resolve(&self.settings.root, &link)?,
+        )?;
+        Ok(link)
+    }
+
     /// Returns the thread that must start the container, unless that of a mounted disk does.
     pub fn spawner(&self) -> Option<&Spawner> {
         self.spawner.as_ref()
