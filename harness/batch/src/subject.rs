@@ -10,8 +10,9 @@ use anyhow::{Context, Result, ensure};
 use plan::Plan;
 use plan::suite::Suite;
 use plan::suite::store_options::to_yaml_without_ignored;
+use plan::suite::variables::VariableValues;
 use plan::targets::{Description, TargetSpec};
-use serde_yaml::Value;
+use serde_yaml::Mapping;
 
 use super::executor::Job;
 use super::{write_text, write_yaml};
@@ -22,6 +23,8 @@ pub struct RunSubject {
     /// The path of the file, or the name of an embedded suite.
     source: PathBuf,
     document: SubjectFile,
+    /// The values with which `source` was read. A copy has them filled in.
+    variables: VariableValues,
     /// The `schism` binary that performs the runs. `None` for the current one.
     program: Option<PathBuf>,
     options: Vec<OsString>,
@@ -35,13 +38,20 @@ pub enum SubjectFile {
     /// A plan, which has its own seed.
     Plan(Plan),
     /// A benchmark: its cluster and faults as a suite, and the YAML of the whole file.
-    Benchmark(Suite, Value),
+    Benchmark(Suite, Mapping),
 }
 
 impl RunSubject {
-    /// Returns a subject that runs with the current build. `document` was parsed from the file or suite `source`.
-    pub fn new(source: &str, document: SubjectFile) -> RunSubject {
-        RunSubject { source: source.into(), document, program: None, options: Vec::new() }
+    /// Returns a subject that runs with the current build. `document` was parsed from the file or suite `source`,
+    /// with `variables` in place of the defaults.
+    pub fn new(source: &str, variables: VariableValues, document: SubjectFile) -> RunSubject {
+        RunSubject {
+            source: source.into(),
+            document,
+            variables,
+            program: None,
+            options: Vec::new(),
+        }
     }
 
     /// Returns this subject with `options` as the extra command-line arguments of each run.
@@ -93,17 +103,21 @@ impl RunSubject {
             SubjectFile::Suite(suite) => write_text(&to_yaml_without_ignored(suite)?, &copy_path),
             SubjectFile::Plan(plan) => write_yaml(plan, &copy_path),
             SubjectFile::Benchmark(suite, file) => {
-                file["cluster"] = serde_yaml::from_str(&serde_yaml::to_string(&suite.cluster)?)?;
+                let cluster = serde_yaml::from_str(&serde_yaml::to_string(&suite.cluster)?)?;
+                file.insert("cluster".into(), cluster);
                 write_yaml(file, &copy_path)
             }
         }?;
-        Ok(RunSubject { source: copy_path, document, program: None, options: self.options.clone() })
+        let (variables, options) = (VariableValues::new(), self.options.clone());
+        Ok(RunSubject { source: copy_path, document, variables, program: None, options })
     }
 
     /// Returns the job for one run with `seed`, which writes its results below `directory`. A plan keeps its own seed.
     pub fn job(&self, seed: u64, directory: PathBuf) -> Job {
         let mut arguments = vec![self.subcommand().into(), self.source.clone().into()];
-        arguments.extend(self.options.iter().cloned());
+        let assignments =
+            self.variables.iter().map(|(name, value)| format!("--set={name}={value}"));
+        arguments.extend(assignments.map(OsString::from).chain(self.options.iter().cloned()));
         if !matches!(self.document, SubjectFile::Plan(_)) {
             arguments.extend(["--seed".into(), seed.to_string().into()]);
         }

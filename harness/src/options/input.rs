@@ -35,11 +35,7 @@ pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
     })
 }
 
-pub(crate) fn load_suite(name: &str) -> Result<Suite, Failure> {
-    load_suite_with(name, &VariableValues::new())
-}
-
-pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Suite, Failure> {
+pub(crate) fn load_suite(name: &str, values: &VariableValues) -> Result<Suite, Failure> {
     let embedded = EmbeddedSuite::named(name).map(|embedded| embedded.text.to_owned());
     let wrong_kind = |kind: &str, command: &str| {
         Failure::usage(anyhow!("{name} is a {kind}: `schism {command} {name}`"))

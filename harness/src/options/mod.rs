@@ -16,9 +16,7 @@ pub(crate) mod waive;
 
 pub(crate) use self::check::CheckerOptions;
 pub(crate) use self::execution::{ExecutorOptions, final_exit_code};
-pub(crate) use self::input::{
-    load_suite, load_suite_with, read_plan, read_suite_text, seed_or_random,
-};
+pub(crate) use self::input::{load_suite, read_plan, read_suite_text, seed_or_random};
 pub(crate) use self::reproduction::{RecordedRun, UnpackLocation};
 pub(crate) use self::variables::VariableOptions;
 pub(crate) use self::waive::{WaiveOption, ensure_gaps_waived};

@@ -4,6 +4,7 @@ use std::str::FromStr;
 
 use anyhow::{Result, anyhow, bail, ensure};
 use itertools::Itertools as _;
+use plan::suite::variables::VariableValues;
 use plan::suite::{Phases, Suite, validate};
 
 use super::FaultSelection;
@@ -41,9 +42,11 @@ impl FromStr for Variation {
 }
 
 /// Returns the grid for the suite with the YAML `text`. Faults from `--fault` replace the suite's faults and phases.
+/// `fixed` sets variables for all rows.
 pub fn vary(
     file: &str,
     text: &str,
+    fixed: &VariableValues,
     variations: &[Variation],
     faults: &FaultSelection,
 ) -> Result<Grid> {
@@ -52,7 +55,7 @@ pub fn vary(
         !keeps_suite_faults || faults.lasting.is_none(),
         "with a suite, --lasting needs --fault"
     );
-    let rows = row_suites(file, text, variations)?;
+    let rows = row_suites(file, text, fixed, variations)?;
     let targets = rows.iter().map(|row| row.suite.cluster.target()).collect_vec();
     let columns = faults.columns(/* defaults */ &[], &targets)?;
     let mut grid = Grid::default();
@@ -88,7 +91,15 @@ pub fn vary(
     Ok(grid)
 }
 
-fn row_suites(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<RowSuite>> {
+fn row_suites(
+    file: &str,
+    text: &str,
+    fixed: &VariableValues,
+    variations: &[Variation],
+) -> Result<Vec<RowSuite>> {
+    if let Some(variation) = variations.iter().find(|it| fixed.contains_key(&it.name)) {
+        bail!("both --set and --vary name `{}`; keep one", variation.name);
+    }
     if let Some(name) = variations.iter().map(|variation| &variation.name).duplicates().next() {
         bail!("--vary names `{name}` twice; list its values once, separated by commas");
     }
@@ -99,9 +110,14 @@ fn row_suites(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Ro
     let row_suites = axes.multi_cartesian_product().map(|values| {
         let name = values.iter().map(|(name, value)| format!("{name}={value}")).join(" ");
         let mut suite =
-            Suite::parse_with(file, text, &values.into_iter().collect()).map_err(|error| {
-                if name.is_empty() { error } else { error.with_context(&format!("with {name}")) }
-            })?;
+            Suite::parse_with(file, text, &fixed.clone().into_iter().chain(values).collect())
+                .map_err(|error| {
+                    if name.is_empty() {
+                        error
+                    } else {
+                        error.with_context(&format!("with {name}"))
+                    }
+                })?;
         // A sweep shows every violation, so ignore `known-failures`. It fails only if a configuration violates a
         // property that it should guarantee, such as fresh reads with R + W > N.
         suite.known_failures.clear();
@@ -148,7 +164,13 @@ faults: [{ kill: { at: 0s, lasting: '{{outage}}' } }]
 
     fn grid(variations: &str, kinds: &[Fault]) -> Result<Grid> {
         let variations = variations.split_whitespace().map(|it| it.parse().unwrap()).collect_vec();
-        vary("s.yaml", SUITE, &variations, &FaultSelection { kinds: kinds.to_vec(), lasting: None })
+        vary(
+            "s.yaml",
+            SUITE,
+            &VariableValues::new(),
+            &variations,
+            &FaultSelection { kinds: kinds.to_vec(), lasting: None },
+        )
     }
 
     #[test]

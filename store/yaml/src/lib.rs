@@ -16,7 +16,7 @@ use serde_yaml::Error;
 
 use self::events::{Event, Kind};
 use self::keys::Keys;
-pub use self::replace::replace_values;
+pub use self::replace::{replace_node, replace_values};
 
 /// The size of the largest text that [`parse`] accepts.
 pub const BYTES_MAX: usize = 1 << 20;

@@ -10,6 +10,7 @@ use plan::suite::{
     validate_cluster, validate_with_optional_workloads, yaml_path,
 };
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_yaml::with::singleton_map_recursive;
 use workloads::bench::BenchProtocol;
 
@@ -29,6 +30,8 @@ pub(super) struct Document {
     suite: String,
     #[serde(default)]
     about: String,
+    #[serde(default, rename = "variables")]
+    _variables: IgnoredAny, // They are already substituted.
     bug: Option<PlantedBug>,
     cluster: ClusterSpec,
     #[serde(default)]
@@ -61,6 +64,7 @@ impl Document {
         Document {
             suite: suite.suite,
             about: suite.about,
+            _variables: IgnoredAny,
             bug: suite.bug,
             cluster: suite.cluster,
             timeouts: suite.timeouts,
@@ -130,6 +134,7 @@ impl Document {
             thresholds: file_thresholds.chain(&options.thresholds).copied().collect(),
             omits_faults: self.omits_faults,
             unused_settings: self.unused_keys.clone(),
+            file: serde_yaml::Mapping::new(),
             suite,
             client_protocol,
             protocol,

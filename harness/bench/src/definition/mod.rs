@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use checker::{Reason, Undecided};
-use plan::references;
+use plan::suite::source;
 use plan::suite::{
     DURATION_MAX, PathSegment, Suite, SuiteError, ValidationError, require_keyspace, yaml_path,
 };
@@ -77,6 +77,8 @@ pub struct Benchmark {
     pub omits_faults: bool,
     /// The settings that the user gave but that have no effect on this benchmark, for a warning.
     pub unused_settings: Vec<String>,
+    /// The benchmark's file, with its variables and its target filled in.
+    pub file: serde_yaml::Mapping,
 }
 
 impl Benchmark {
@@ -87,14 +89,14 @@ impl Benchmark {
 
     /// Parses and validates the file `name`, which contains `text`. The command-line `options` override its `bench`.
     pub fn parse(name: &str, text: &str, options: &Options) -> Result<Benchmark> {
-        // Register the file's secrets for masking, and fill in those that it takes from environment variables.
-        references::register(Some(name), text);
-        let text = &*references::resolve(text, yaml::BYTES_MAX);
+        let expanded = source::expand(name, text, &options.variables)?;
         let mut document = if has_key(text, "workloads") && !has_key(text, "bench") {
-            Document::from_suite(Suite::parse(name, text)?, text, options.faults)
+            let suite = Suite::parse_with(name, text, &options.variables)?;
+            Document::from_suite(suite, text, options.faults)
         } else {
-            yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
+            yaml::parse(&expanded).map_err(|error| SuiteError::syntax(name, &expanded, &error))?
         };
+        let text = &*expanded;
         if options.no_faults {
             document.remove_faults();
         }
@@ -118,6 +120,8 @@ impl Benchmark {
         if suite.cluster.keyspace(keyspace).is_some_and(has_siblings) {
             benchmark.protocol = BenchProtocol::Siblings(Arc::default());
         }
+        benchmark.file = yaml::parse(text)?;
+        benchmark.file.remove("variables");
         Ok(benchmark)
     }
 

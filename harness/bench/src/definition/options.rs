@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
+use plan::suite::variables::VariableValues;
 use plan::words::{deserialize_from_str, duration_or_seconds, parse_variant};
 use results::bench::Period;
 use serde::de::{DeserializeSeed, Error as _, MapAccess, Visitor};
@@ -29,6 +30,10 @@ pub struct Options {
     #[arg(skip)]
     #[serde(skip)]
     pub is_gate: bool,
+    /// The values that replace the defaults of the file's variables.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub variables: VariableValues,
     /// Steps, separated by commas: operations per second, `closed-loop` (as fast as replies come),
     /// or `ramp` (rising until the server saturates or a threshold is missed) [default: ramp]
     #[arg(long, alias = "rate", value_delimiter = ',')]

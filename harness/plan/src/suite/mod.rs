@@ -36,6 +36,7 @@ mod planted_bug;
 mod quorums;
 mod rate;
 pub mod roles;
+pub mod source;
 pub mod store_options;
 mod target;
 pub mod template_engine;

@@ -2,8 +2,8 @@
 //! The YAML holds no secret itself, but a *reference* to the environment variable that has its value.
 
 use super::validate::validate_with_optional_workloads;
-use super::variables::{self, VariableValues};
-use super::{Suite, SuiteError, ValidationResult, known_failures, local_reads, validate};
+use super::variables::VariableValues;
+use super::{Suite, SuiteError, ValidationResult, known_failures, local_reads, source, validate};
 use crate::references;
 
 impl Suite {
@@ -36,13 +36,7 @@ impl Suite {
         values: &VariableValues,
         validate_suite: fn(&Suite) -> ValidationResult,
     ) -> Result<Suite, SuiteError> {
-        // `register` has the secrets masked in all output. `resolve` replaces each reference with its secret.
-        references::register(Some(name), text);
-        let resolved = references::resolve(text, yaml::BYTES_MAX);
-        let expanded = &*variables::expand(name, &resolved, &references::resolve_values(values))?;
-        if expanded != resolved {
-            references::register(/* file */ None, expanded); // The variables may have added secrets.
-        }
+        let expanded = &*source::expand(name, text, values)?;
         let mut suite: Suite =
             yaml::parse(expanded).map_err(|error| SuiteError::syntax(name, expanded, &error))?;
         suite.variables.clear(); // They are already substituted.

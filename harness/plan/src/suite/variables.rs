@@ -38,24 +38,26 @@ struct Defaults {
 }
 
 /// Returns the variables of the suite `text`, with their default values.
-pub fn defaults(file: &str, text: &str) -> Result<VariableValues, SuiteError> {
+pub(super) fn defaults(file: &str, text: &str) -> Result<VariableValues, SuiteError> {
+    if !text.contains("variables") {
+        return Ok(VariableValues::new());
+    }
     let defaults = yaml::parse::<Defaults>(text);
     defaults.map(|parsed| parsed.variables).map_err(|error| SuiteError::syntax(file, text, &error))
 }
 
-/// Returns the suite `text` with its references replaced. `overrides` take precedence over its defaults.
-pub(super) fn expand(
+/// Returns `text` with its references replaced by `values`, and those of `values` that it uses. A reference counts as a
+/// use only if `is_used` accepts the keys that lead to it.
+pub(super) fn substitute(
     file: &str,
     text: &str,
-    overrides: &VariableValues,
-) -> Result<String, SuiteError> {
-    if overrides.is_empty() && !text.contains("variables") {
-        return Ok(text.to_owned());
+    values: &VariableValues,
+    is_used: &dyn Fn(&[String]) -> bool,
+) -> Result<(String, VariableValues), SuiteError> {
+    if values.is_empty() {
+        return Ok((text.to_owned(), VariableValues::new()));
     }
-    let syntax_error = |error| SuiteError::syntax(file, text, &error);
-    let mut values = defaults(file, text)?;
-    values.extend(overrides.clone());
-    for (name, value) in &values {
+    for (name, value) in values {
         validate(name, value).map_err(|error| SuiteError::semantic(file, text, error))?;
     }
     let reference = Regex::new(r"\{\{ *(\w+) *(\| *quote *)?\}\}").expect("the pattern is valid");
@@ -65,9 +67,8 @@ pub(super) fn expand(
     let mut unused: BTreeSet<&str> = values.keys().map(String::as_str).collect();
     let environment = environment();
     let mut failure = None;
-    let expanded = yaml::replace_values(text, &mut |section, scalar| {
-        // `section` is the top-level key above `scalar`. A reference in these three does not count as a use.
-        let affects_run = !["suite", "about", "variables"].contains(&section);
+    let expanded = yaml::replace_values(text, &mut |path, scalar| {
+        let (section, affects_run) = (path.first().map_or("", String::as_str), is_used(path));
         let mut added_bytes = 0;
         let definitions = definition.captures_iter(scalar).filter_map(|found| found.get(1));
         let local_names: BTreeSet<&str> =
@@ -77,7 +78,7 @@ pub(super) fn expand(
             let value = values.get(&found[1]).filter(|_| added_bytes <= yaml::BYTES_MAX);
             let Some(value) = value else { return found[0].to_owned() };
             added_bytes += value.len();
-            if local_names.contains(&found[1]) {
+            if affects_run && local_names.contains(&found[1]) {
                 let message = "a template defines this name too; rename one of the two";
                 failure = Some(ValidationError::at(yaml_path!["variables", &found[1]], message));
             }
@@ -97,26 +98,29 @@ pub(super) fn expand(
             failure =
                 Some(ValidationError::at(yaml_path![section], error.detail().unwrap_or_default()));
         }
-        let template = may_be_template.then(|| Template::parse(&environment, &replaced, &values));
+        let template = may_be_template.then(|| Template::parse(&environment, &replaced, values));
         if let Some(template) = template.flatten() {
             for name in template.variables.keys() {
                 unused.remove(*name);
             }
-            let bound = template.render_or_defer(&values);
+            let bound = template.render_or_defer(values);
             failure = bound.as_ref().err().map(|why| ValidationError::at(yaml_path![section], why));
             return bound.ok().as_deref().map(to_scalar);
         }
         (replaced != scalar).then(|| to_scalar(&replaced))
     });
-    let expanded = expanded.map_err(syntax_error)?;
+    let expanded = expanded.map_err(|error| SuiteError::syntax(file, text, &error))?;
     if let Some(error) = failure {
         return Err(SuiteError::semantic(file, text, error));
     }
-    let Some(&name) = unused.first() else { return Ok(expanded) };
-    let error = ValidationError::at(yaml_path!["variables", name], "the suite does not use this variable").help(format!(
+    let used = values.iter().filter(|(name, _)| !unused.contains(name.as_str()));
+    Ok((expanded, used.map(|(name, value)| (name.clone(), value.clone())).collect()))
+}
+
+pub(super) fn unused_error(name: &str) -> ValidationError {
+    ValidationError::at(yaml_path!["variables", name], "the suite does not use this variable").help(format!(
         "write \"{{{{{name}}}}}\", with the quotes, in a value; comments, keys, `suite`, `about` and templates with a syntax error do not count"
-    ));
-    Err(SuiteError::semantic(file, text, error))
+    ))
 }
 
 /// A Jinja template that uses suite variables. `needs_node_values` is set if it also uses other names, such as `ip`.
@@ -205,10 +209,14 @@ fn to_scalar(text: &str) -> String {
     if !parse_scalar(text).is_string() {
         return text.to_owned();
     }
-    let escaped = text.chars().map(|c| match c {
-        '"' | '\\' | '\n' => c.escape_default().to_string(),
+    json_to_yaml(&serde_json::Value::from(text).to_string())
+}
+
+/// Escapes the characters of `json` that YAML would reject, or read as line breaks.
+pub(super) fn json_to_yaml(json: &str) -> String {
+    let escaped = json.chars().map(|c| match c {
         ' '..='~' => c.to_string(),
         _ => format!("\\U{:08x}", u32::from(c)),
     });
-    format!("\"{}\"", escaped.collect::<String>())
+    escaped.collect()
 }

@@ -53,7 +53,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use workloads::Protocol;
 
-use crate::schema::values::{DurationText, TargetName};
+use crate::schema::values::{DurationText, TargetNameOrFile};
 use crate::suite::StoreOptions;
 
 /// The port for clients if a target names none.
@@ -63,8 +63,8 @@ pub const DEFAULT_PORT: u16 = 7000;
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum TargetSpec {
-    /// A built-in target, or `schism` for the bundled store.
-    Named(#[schemars(with = "TargetName")] String),
+    /// A built-in target, `schism` for the bundled store, or the path of a file whose target is used.
+    Named(#[schemars(with = "TargetNameOrFile")] String),
     /// A target described in the suite.
     Described(Box<Description>),
 }
@@ -73,10 +73,10 @@ pub enum TargetSpec {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Description {
-    /// A built-in target from which to inherit the other keys. The bundled store and targets in Rust
-    /// accept only `program`, `build`, `actions` and `fail-on-log`.
+    /// A built-in target, or the path of a file, from which to inherit the other keys. The bundled store and targets
+    /// in Rust accept only `program`, `build`, `actions` and `fail-on-log`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "TargetName")]
+    #[schemars(with = "TargetNameOrFile")]
     pub like: Option<String>,
     /// Selects the bundled store, with these options.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -353,7 +353,7 @@ impl<'de> Deserialize<'de> for TargetSpec {
             type Value = TargetSpec;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("the name of a target, or a map with `start` and `client`")
+                f.write_str("the name of a target, a file, or a map with `start` and `client`")
             }
 
             fn visit_str<E>(self, name: &str) -> Result<TargetSpec, E> {

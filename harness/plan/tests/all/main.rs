@@ -20,6 +20,7 @@ mod suite_datacentres;
 mod suite_hosts;
 mod suite_local_reads;
 mod suite_store_options;
+mod suite_target_file;
 mod suite_variables;
 mod timeline;
 mod validate;

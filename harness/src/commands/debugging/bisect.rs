@@ -15,7 +15,7 @@ use results::batch::Run;
 use search::bisect::{BuildResult, first_bad};
 use store_cli::{Failure, bail_usage};
 
-use crate::options::{ExecutorOptions, final_exit_code, load_suite, read_plan};
+use crate::options::{ExecutorOptions, VariableOptions, final_exit_code, load_suite, read_plan};
 use crate::output::{
     Reporter, ResultOptions, default_runs_dir, exit_code, print_error, print_text, style,
 };
@@ -38,6 +38,8 @@ open, 254 wrong usage, or --good is bad or --bad is good, 255 one of those two c
 pub(crate) struct BisectArguments {
     /// Suite (file or name of an embedded one), or a plan to replay
     what: String,
+    #[command(flatten)]
+    variables: VariableOptions,
     /// Executable of a build without the violation
     #[arg(long, value_name = "BUILD")]
     good: PathBuf,
@@ -70,14 +72,16 @@ pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
 
 fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     // The argument is a plan (a saved run with all its random choices) if it parses as one, and otherwise a suite.
+    let values = arguments.variables.values();
     let document = match read_plan(arguments.what.as_ref()) {
         Ok(_) if arguments.execution.seeds.is_some() => {
             bail_usage!("a plan has its own seed: use --times, not --seeds");
         }
+        Ok(_) if !values.is_empty() => bail_usage!("--set needs a suite, not a plan"),
         Ok(plan) => SubjectFile::Plan(plan),
-        Err(_) => SubjectFile::Suite(load_suite(&arguments.what)?),
+        Err(_) => SubjectFile::Suite(load_suite(&arguments.what, &values)?),
     };
-    match search(&RunSubject::new(&arguments.what, document), arguments, reporter) {
+    match search(&RunSubject::new(&arguments.what, values, document), arguments, reporter) {
         Err(failure) if failure.error.is::<Cancelled>() => {
             final_exit_code(Verdict::Unknown, Err(failure.error))
         }

@@ -17,7 +17,8 @@ use results::batch::{Run, Scope};
 use store_cli::{Failure, bail_usage};
 
 use crate::options::{
-    ExecutorOptions, WaiveOption, ensure_gaps_waived, final_exit_code, load_suite, read_suite_text,
+    ExecutorOptions, VariableOptions, WaiveOption, ensure_gaps_waived, final_exit_code, load_suite,
+    read_suite_text,
 };
 use crate::output::profile::warn_if_unoptimized;
 use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_text, style};
@@ -51,6 +52,8 @@ pub(crate) struct CompareArguments {
     #[arg(long)]
     suite: Option<String>,
     #[command(flatten)]
+    variables: VariableOptions,
+    #[command(flatten)]
     execution: ExecutorOptions,
     /// Directory for the runs of suites
     #[arg(long, value_name = "DIR", default_value = "runs/compare", conflicts_with = "results")]
@@ -72,15 +75,19 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     warn_if_unoptimized();
     let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
     if let Some(suite) = &arguments.suite {
-        let (subject, _) = load_side(suite)?;
+        let (subject, _) = load_side(suite, arguments)?;
         let runs = reporter.create_output_dir(&arguments.runs)?;
         let with_build =
             |build, file| subject.with_build(build, runs.join(file)).map_err(Failure::usage);
         let subjects = [with_build(before, "before.yaml")?, with_build(after, "after.yaml")?];
         return run_alternately(subjects, runs, arguments, reporter);
     }
-    let load = |name: &str| (!Path::new(name).is_dir()).then(|| load_side(name)).transpose();
+    let load =
+        |name: &str| (!Path::new(name).is_dir()).then(|| load_side(name, arguments)).transpose();
     match [load(&arguments.before)?, load(&arguments.after)?] {
+        [None, None] if !arguments.variables.values().is_empty() => {
+            bail_usage!("--set needs suites, but both sides have runs already")
+        }
         // Both sides are directories of finished runs, so this command makes no runs of its own.
         [None, None] => {
             let (no_runs, waivers) = ((Scope::default(), None), &arguments.waive.waivers);
@@ -138,17 +145,25 @@ fn report_comparison(
 }
 
 /// Loads a suite or benchmark, with the conditions (such as its workload) that must match for a fair comparison.
-fn load_side(name: &str) -> Result<(RunSubject, RunConditions), Failure> {
+fn load_side(
+    name: &str,
+    arguments: &CompareArguments,
+) -> Result<(RunSubject, RunConditions), Failure> {
+    let values = arguments.variables.values();
     let Some(text) = read_suite_text(name).ok().filter(|text| Benchmark::is_benchmark_file(text))
     else {
-        let suite = load_suite(name)?;
+        let suite = load_suite(name, &values)?;
         let conditions = RunConditions::from_suite(&suite);
-        return Ok((RunSubject::new(name, SubjectFile::Suite(suite)), conditions));
+        return Ok((RunSubject::new(name, values, SubjectFile::Suite(suite)), conditions));
     };
-    let benchmark = Benchmark::parse(name, &text, &Options::default()).map_err(Failure::usage)?;
+    let mut options = Options::default();
+    options.variables.clone_from(&values);
+    let benchmark = Benchmark::parse(name, &text, &options).map_err(Failure::usage)?;
     let conditions = RunConditions::planned(&benchmark.description(), /* machine */ None);
-    let file = serde_yaml::from_str(&text).map_err(Failure::usage)?;
-    Ok((RunSubject::new(name, SubjectFile::Benchmark(benchmark.suite, file)), conditions))
+    Ok((
+        RunSubject::new(name, values, SubjectFile::Benchmark(benchmark.suite, benchmark.file)),
+        conditions,
+    ))
 }
 
 fn run_alternately(

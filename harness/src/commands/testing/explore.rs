@@ -16,7 +16,7 @@ use search::explore::space::{SearchSpace, faults};
 use search::explore::{ExplorationState, Explorer, lock};
 use store_cli::{Failure, bail_usage};
 
-use crate::options::{ExecutorOptions, WaiveOption, load_suite, seed_or_random};
+use crate::options::{ExecutorOptions, VariableOptions, WaiveOption, load_suite, seed_or_random};
 use crate::output::{
     Reporter, ResultOptions, exit_code, print_error, print_text, program_name, style,
 };
@@ -48,10 +48,13 @@ Exit codes: 0 no bug, 1 a bug, 2 unknown (incomplete runs, few verdicts, or no f
 #[command(after_help = EXAMPLES, mut_arg("jobs", |arg| arg.default_value("auto")))]
 #[command(mut_arg("seeds", |arg| arg.help(SEEDS_HELP)))]
 #[command(mut_arg("time_limit", |arg| arg.default_value("10m")))]
+#[command(mut_arg("set", |arg| arg.requires("suites").conflicts_with("resume")))]
 pub(crate) struct ExploreArguments {
     /// Suites to vary (files, or names of embedded ones); if omitted, random configurations of the bundled store
     #[arg(value_name = "SUITE")]
     suites: Vec<String>,
+    #[command(flatten)]
+    variables: VariableOptions,
     #[command(flatten)]
     execution: ExecutorOptions,
     #[command(flatten)]
@@ -175,7 +178,11 @@ fn search_space(arguments: &ExploreArguments) -> Result<SearchSpace, Failure> {
         plan::registry::find_fault(name).map_or(name.as_str(), |fault| fault.info.name).to_owned()
     };
     let space = SearchSpace {
-        suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
+        suites: arguments
+            .suites
+            .iter()
+            .map(|name| load_suite(name, &arguments.variables.values()))
+            .collect::<Result<_, _>>()?,
         nodes: arguments.nodes.clone(),
         faults: arguments.fault.iter().map(canonical_name).collect(),
         bug: arguments.bug,

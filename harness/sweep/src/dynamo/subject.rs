@@ -1,8 +1,8 @@
 //! The database that `schism sweep dynamo` measures, and how its read and write quorums (R and W) can be set.
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use plan::suite::variables::VariableValues;
-use plan::suite::{Suite, variables};
+use plan::suite::{Suite, source};
 use plan::targets::Quorums;
 use workloads::Level;
 
@@ -12,6 +12,8 @@ pub struct SweepSubject {
     /// The name of the suite's file, or of the target.
     pub(super) name: String,
     suite_yaml: String,
+    /// The variables that the command line sets.
+    values: VariableValues,
     /// Whether the user wrote the suite, which then decides the size of the cluster.
     pub(super) is_user_suite: bool,
 }
@@ -37,20 +39,28 @@ impl SweepSubject {
             "phases": { "warm-up": "1s", "faults": "0s", "recovery": "0s", "quiesce": "30s" },
             "timeouts": { "startup": "5m", "setup": "3m", "connect": "10s", "recovery": "3m" },
         });
-        SweepSubject { name: name.to_owned(), suite_yaml: text.to_string(), is_user_suite: false }
+        SweepSubject { is_user_suite: false, ..SweepSubject::from_suite(name, &text.to_string()) }
     }
 
     /// Wraps the user's suite, whose YAML source is `text`. `file` is the name shown in errors.
     pub fn from_suite(file: &str, text: &str) -> SweepSubject {
-        SweepSubject { name: file.to_owned(), suite_yaml: text.to_owned(), is_user_suite: true }
+        let (name, suite_yaml) = (file.to_owned(), text.to_owned());
+        SweepSubject { name, suite_yaml, values: VariableValues::new(), is_user_suite: true }
+    }
+
+    /// Returns this subject with `values` in place of the defaults of its variables.
+    #[must_use]
+    pub fn with_variables(self, values: VariableValues) -> SweepSubject {
+        SweepSubject { values, ..self }
     }
 
     pub(super) fn variables(&self) -> Result<VariableValues> {
-        Ok(variables::defaults(&self.name, &self.suite_yaml)?)
+        Ok(source::used_variables(&self.name, &self.suite_yaml, &self.values)?)
     }
 
     pub(super) fn parse(&self, values: &VariableValues) -> Result<Suite> {
-        Ok(Suite::parse_with_optional_workloads(&self.name, &self.suite_yaml, values)?)
+        let values = self.values.clone().into_iter().chain(values.clone()).collect();
+        Ok(Suite::parse_with_optional_workloads(&self.name, &self.suite_yaml, &values)?)
     }
 
     /// Returns where R and W are set in `suite`, and which quorum settings its target supports.
@@ -62,6 +72,10 @@ impl SweepSubject {
         } else if quorums.per_request {
             QuorumControl::Request
         } else if variables.contains_key("r") && variables.contains_key("w") {
+            ensure!(
+                !self.values.contains_key("r") && !self.values.contains_key("w"),
+                "the sweep varies `r` and `w`: select their values with --r and --w, not --set"
+            );
             QuorumControl::Variables
         } else {
             bail!(

@@ -122,6 +122,9 @@ fn a_mistake_is_reported_before_the_first_run() {
     for (line, reason) in [
         ("suite.yaml --vary commented=1,2", "does not use this variable"),
         ("suite.yaml --vary policy=lww,newest", "with policy=newest: "),
+        ("suite.yaml --set policy=newest", "`register`, `siblings`, `lww`"),
+        ("suite.yaml --set policy=lww --vary policy=lww,consensus", "both --set and --vary"),
+        ("table.yaml --set r=1", "--set needs a suite"),
         ("table.yaml --vary r=1,2", "--vary needs a suite"),
         ("table.yaml", "table.yaml:10:"),
         ("twice.yaml", "duplicate entry"),

@@ -33,7 +33,7 @@ use crate::output::{
 
 const DEFAULT_ROUNDS: u64 = 5;
 /// The arguments that are not forwarded to a round's child process, because the executor sets them itself.
-const NOT_FORWARDED: [&str; 4] = ["suite", "seed", "runs", "network_mode"];
+const NOT_FORWARDED: [&str; 5] = ["suite", "set", "seed", "runs", "network_mode"];
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Regression gate")]
@@ -173,9 +173,9 @@ fn plan_rounds(
     dir: PathBuf,
 ) -> Result<AlternatingRuns, Failure> {
     let options = &arguments.gate;
-    let file = serde_yaml::from_str(&prepared.text).map_err(Failure::usage)?;
+    let file = prepared.benchmark.file.clone();
     let document = SubjectFile::Benchmark(prepared.benchmark.suite.clone(), file);
-    let subject = RunSubject::new(&arguments.suite, document)
+    let subject = RunSubject::new(&arguments.suite, arguments.variables.values(), document)
         .with_options(forwarded_options().map_err(Failure::harness)?);
     let with_build =
         |build: &PathBuf, copy| subject.with_build(build, dir.join(copy)).map_err(Failure::usage);

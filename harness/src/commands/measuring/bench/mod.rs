@@ -25,7 +25,9 @@ use store_cli::{AccessArguments, Address, Failure};
 use workloads::bench::BenchProtocol;
 
 use self::gate::GateArguments;
-use crate::options::{WaiveOption, ensure_gaps_waived, preflight, read_suite_text, seed_or_random};
+use crate::options::{
+    VariableOptions, WaiveOption, ensure_gaps_waived, preflight, read_suite_text, seed_or_random,
+};
 use crate::output::profile::{IS_OPTIMIZED, warn_if_unoptimized};
 use crate::output::{
     Reporter, ResultOptions, Terminal, command_line, exit_code, print_error,
@@ -60,6 +62,8 @@ pub(crate) struct BenchArguments {
     /// Benchmark file, or any suite for its cluster, such as redis, etcd or postgres
     #[arg(default_value = "bench")]
     suite: String,
+    #[command(flatten)]
+    variables: VariableOptions,
     /// Measure running servers of the suite's kind instead of starting any; this overwrites keys of the keyspace
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "network_mode")]
     address: Vec<Address>,
@@ -96,7 +100,6 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
 }
 
 struct PreparedBenchmark {
-    text: String, // The contents of the benchmark file.
     benchmark: Benchmark,
     plan: Plan,
     info: RunInfo,
@@ -107,6 +110,7 @@ fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
     let text = read_suite_text(&arguments.suite).map_err(Failure::usage)?;
     let mut options = arguments.options.clone();
     options.is_external = !arguments.address.is_empty();
+    options.variables = arguments.variables.values();
     options.is_gate = arguments.gate.is_given();
     let mut benchmark =
         Benchmark::parse(&arguments.suite, &text, &options).map_err(Failure::usage)?;
@@ -119,7 +123,7 @@ fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
     preflight::check(&plan.suite, arguments.network_mode)?;
     warn_if_unoptimized();
     let info = run_info(arguments, &benchmark, &plan);
-    Ok(PreparedBenchmark { text, benchmark, plan, info, addresses })
+    Ok(PreparedBenchmark { benchmark, plan, info, addresses })
 }
 
 fn measure(
@@ -127,7 +131,7 @@ fn measure(
     prepared: PreparedBenchmark,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let PreparedBenchmark { benchmark, plan, mut info, addresses, .. } = prepared;
+    let PreparedBenchmark { benchmark, plan, mut info, addresses } = prepared;
     let started_at = tokio::time::Instant::now();
     let directory = reporter.create_run_dir(&arguments.runs, &info.suite, plan.seed)?;
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));

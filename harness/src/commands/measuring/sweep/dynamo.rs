@@ -17,7 +17,7 @@ use store_cli::Failure;
 use sweep::{DynamoOptions, Measurements, SweepSubject};
 
 use super::{RunnerOptions, add_cases, read_file};
-use crate::options::final_exit_code;
+use crate::options::{VariableOptions, final_exit_code};
 use crate::output::{Reporter, ResultOptions, print_error, print_with_report_path, style};
 
 /// The suite name in the JUnit and JSON reports.
@@ -53,6 +53,8 @@ pub(super) struct DynamoArguments {
     /// A built-in target to measure, even if a file has the same name
     #[arg(long, conflicts_with = "subject")]
     target: Option<String>,
+    #[command(flatten)]
+    variables: VariableOptions,
     #[command(flatten)]
     runner: RunnerOptions,
     #[command(flatten)]
@@ -103,11 +105,13 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
         file.exists() && !(is_target && file.is_dir())
             || !is_target && EmbeddedSuite::named(&name).is_some()
     };
+    let values = arguments.variables.values();
     if let Some(file) = file.filter(is_user_suite) {
-        return Ok(SweepSubject::from_suite(&name, &read_file(file)?));
+        return Ok(SweepSubject::from_suite(&name, &read_file(file)?).with_variables(values));
     }
     let known = targets.join(", ");
     ensure!(is_target, "there is no file or target `{name}`; the targets are {known}");
+    ensure!(values.is_empty(), "--set needs a suite, not a target");
     Ok(SweepSubject::from_target(&name))
 }
 

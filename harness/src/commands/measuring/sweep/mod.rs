@@ -22,7 +22,7 @@ use results::sweep::{Cell, PropertyVerdict, Sweep};
 use store_cli::Failure;
 use sweep::{Axes, Fault, FaultSelection, Grid, Measurements, SweepRunner, Table, Variation, vary};
 
-use crate::options::{ExecutorOptions, WaiveOption, final_exit_code};
+use crate::options::{ExecutorOptions, VariableOptions, WaiveOption, final_exit_code};
 use crate::output::profile::warn_if_unoptimized;
 use crate::output::{
     Reporter, ResultOptions, command_line, print_error, print_verbatim, print_with_report_path,
@@ -50,6 +50,7 @@ unknown, a cell fails even without its fault, or the time limit was reached, 254
 #[command(after_help = EXAMPLES, mut_arg("jobs", |arg| arg.default_value("1")))]
 #[command(mut_arg("seeds", |arg| arg.default_value("3")))]
 #[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
+#[command(mut_arg("set", |arg| arg.requires("file").conflicts_with_all(["Axes", "print"])))]
 pub(crate) struct SweepArguments {
     /// A suite, or a table file as --print writes it; if omitted, every combination of --n, --r, --w, etc. runs
     #[arg(conflicts_with = "Axes")]
@@ -57,6 +58,8 @@ pub(crate) struct SweepArguments {
     /// Values for a variable of the suite, such as r=1,2,3; repeat it to run every combination
     #[arg(long, value_name = "NAME=VALUES", requires = "file", conflicts_with_all = ["Axes", "print"])]
     vary: Vec<Variation>,
+    #[command(flatten)]
+    variables: VariableOptions,
     /// Faults, separated by commas [default: the file's, else partition,delay,kill,pause]
     #[arg(long, value_enum, value_name = "KIND", value_delimiter = ',')]
     fault: Vec<Fault>,
@@ -188,10 +191,12 @@ fn grid(arguments: &SweepArguments, faults: &FaultSelection) -> Result<Grid> {
     let document: serde_yaml::Value =
         yaml::parse(&text).map_err(|error| SuiteError::syntax(&name, &text, &error))?;
     let has = |key: &str| document.get(key).is_some();
+    let values = arguments.variables.values();
     if !has("rows") && (has("suite") || has("cluster")) {
-        return vary(&name, &text, &arguments.vary, faults);
+        return vary(&name, &text, &values, &arguments.vary, faults);
     }
     ensure!(arguments.vary.is_empty(), "--vary needs a suite, which {name} is not");
+    ensure!(values.is_empty(), "--set needs a suite, which {name} is not");
     Table::parse(&name, &text)?.to_grid(faults)
 }
 

@@ -27,7 +27,7 @@ use store_cli::{Failure, bail_usage};
 
 pub(crate) use self::recorded::worker;
 use crate::options::crash_sandbox::enter_sandbox;
-use crate::options::{ExecutorOptions, WaiveOption, load_suite, read_suite_text};
+use crate::options::{ExecutorOptions, VariableOptions, WaiveOption, load_suite, read_suite_text};
 use crate::output::{
     FindingsOrigin, Reporter, ResultOptions, SnapshotForm, SnapshotOptions, print_error,
     program_name,
@@ -75,6 +75,8 @@ pub(crate) struct CrashPointsArguments {
     /// A file with `workload` and `check` commands, or a suite with an external target
     #[arg(required_unless_present_any = ["workload", "check"], conflicts_with_all = ["workload", "check"])]
     suite: Option<String>,
+    #[command(flatten)]
+    variables: VariableOptions,
     /// A script that changes the directory $DATA, and prints a line for each durable change
     #[arg(long, value_name = "SCRIPT", requires = "check")]
     workload: Option<String>,
@@ -172,7 +174,7 @@ impl CrashPointsArguments {
 
     /// Loads the suite, and replaces its faults by one `crash-point` built from the arguments. Returns both.
     fn load_suite(&self, name: &str) -> Result<(Suite, CrashPointSpec), Failure> {
-        let mut suite = load_suite(name)?;
+        let mut suite = load_suite(name, &self.variables.values())?;
         suite.waive.extend_from_slice(&self.waive.waivers);
         let existing =
             suite.faults.drain(..).find_map(|fault| fault.options::<CrashPoint>().cloned());
@@ -233,8 +235,13 @@ fn test_commands(
     name: &str,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    if arguments.live || arguments.window.is_some() || !arguments.command.is_empty() {
-        bail_usage!("--live, --window and a command after `--` need a suite with a server");
+    let has_variables = !arguments.variables.values().is_empty();
+    if arguments.live
+        || arguments.window.is_some()
+        || has_variables
+        || !arguments.command.is_empty()
+    {
+        bail_usage!("--live, --set, --window and a command after `--` need a suite with a server");
     }
     if arguments.by == Some(CrashMethod::Corruption) && commands.corruption_exit_code.is_none() {
         bail_usage!(

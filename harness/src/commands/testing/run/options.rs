@@ -8,7 +8,7 @@ use cluster::network_mode::NetworkMode;
 use plan::suite::Suite;
 use store_cli::{Failure, bail_usage};
 
-use crate::options::{CheckerOptions, VariableOptions, WaiveOption, load_suite_with, preflight};
+use crate::options::{CheckerOptions, VariableOptions, WaiveOption, load_suite, preflight};
 
 #[derive(Debug, Default, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]
@@ -47,7 +47,7 @@ pub(crate) struct RunOptions {
 
 impl RunOptions {
     pub(super) fn load_suite(&self, source: &str) -> Result<Suite, Failure> {
-        let mut suite = load_suite_with(source, &self.variables.values())?;
+        let mut suite = load_suite(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
         suite.waive.extend_from_slice(&self.waive.waivers);
         if self.record {
