@@ -70,6 +70,7 @@ impl Target for BundledStore {
             is_lightweight: true, // Nodes start fast and need little CPU.
             store_options: store_options::keys().collect(),
             tolerates_append_holes: true,
+            needs_restart_after_full_disk: true,
             variations: OptionalVariations::ALL,
             is_schism_subcommand: true,
             rejects_foreign_data_dir: true,

@@ -3,6 +3,9 @@
 //! After a failed write or fsync the state of the file is unknown, so a storage engine may rightly refuse all further
 //! writes. So if any operation failed, the fault ends with a simulated power loss, and the node restarts with only its
 //! synced data. Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020.
+//!
+//! A full disk is different: an operator frees space, and expects the server to go on. The node is restarted only if it
+//! has exited, unless its target declares that it needs a restart.
 
 use std::fmt;
 
@@ -78,9 +81,9 @@ impl Fault for Disk {
 
     const INFO: FaultInfo = FaultInfo {
         name: "disk",
-        about: "A running node's disk returns errors, fills up or slows down. A node that saw a \
-            failed write or fsync is killed when the fault ends, and restarted with only its \
-            synced data.",
+        about: "A running node's disk returns errors, fills up or slows down. A node that saw an \
+            I/O error is killed when the fault ends, and restarted with only its synced data. A \
+            full disk just gets space again.",
         evidence: "how many operations failed, and how many were slow",
         example: "disk: { error: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
         tags: &[FaultTag::ReservesNodes, FaultTag::InterceptsDisk],
@@ -157,6 +160,9 @@ impl Nemesis for Disk {
             ));
         }
         if failed > 0 && exits.is_none() {
+            if self.act.error == DiskError::Full && cx.cluster.plan.frees_full_disks {
+                return resume_after_full_disk(&self.act.node, cx).await;
+            }
             exits = Some(cx.cluster.power_off(node).await?);
         }
         let Some(exits) = exits else { return Ok(Healed::Done) };
@@ -167,6 +173,19 @@ impl Nemesis for Disk {
         cx.evidence.note("without power", lost);
         Healed::restart(node, cx.cluster).await
     }
+}
+
+/// Restarts `node` if it has exited. The fault lasts until the node answers again.
+async fn resume_after_full_disk(node: &str, cx: FaultContext<'_>) -> Result<Healed> {
+    let nodes = [node.to_owned()];
+    cx.cluster.node(node)?.record_freed_space()?;
+    if cx.cluster.is_running(node) {
+        cx.evidence.note("process", "kept running");
+        return Ok(Healed::Started(nodes.into()));
+    }
+    cx.evidence.note("process", "had exited, and was restarted");
+    cx.cluster.kill(&nodes).await?; // Collects its exit status.
+    Healed::restart(&nodes, cx.cluster).await
 }
 
 /// Returns the settings that make the node's file layer produce `error`.

@@ -68,6 +68,9 @@ pub struct Plan {
     /// How many copies of the script run at the same time, each on keys of its own.
     #[serde(default = "one", skip_serializing_if = "is_one")]
     pub copies: u32,
+    /// Whether a full disk ends by freeing space. Otherwise it ends with a power loss and a restart.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub frees_full_disks: bool,
     /// A message for the user that says why running this plan again may differ from the run that saved it.
     #[serde(skip)]
     pub replay_note: Option<&'static str>,
@@ -138,6 +141,9 @@ impl Plan {
         if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
         }
+        // Only the harness's own file system shows whether a server writes again.
+        let frees_full_disks = suite.cluster.supports(targets::Capability::FileOperations)
+            && !suite.cluster.target().info.needs_restart_after_full_disk;
         let clients = place_clients(&suite, Seed(seed));
         let (faults, unplaced) = schedule::draw(&suite, Seed(seed));
         Plan {
@@ -149,6 +155,7 @@ impl Plan {
             faults,
             script: Vec::new(),
             copies: 1,
+            frees_full_disks,
             replay_note: None,
         }
     }

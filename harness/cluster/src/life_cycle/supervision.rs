@@ -177,8 +177,10 @@ impl Node {
         let expected_exit = self.classify_exit(status)?;
         // After an injected crash, the node counts as started until the fault has collected its exit status.
         self.is_started = expected_exit == Some(ExpectedExit::CrashPoint);
-        if expected_exit.is_some() {
-            return Ok(());
+        match expected_exit {
+            Some(ExpectedExit::BadDisk) => return self.accept_exit_on_bad_disk(status),
+            Some(_) => return Ok(()),
+            None => {}
         }
         let is_restarting = self.schedule_restart(status, uptime);
         if status.code == Some(0) && !self.receives_faults() {
@@ -207,6 +209,15 @@ impl Node {
             self.supervision.tolerated_exits.push(exit);
         } else {
             self.supervision.crashes.push(exit);
+        }
+        Ok(())
+    }
+
+    /// Marks the node as stopped. The fault that made its disk fail restarts it, unless that fault has already ended.
+    pub(crate) fn accept_exit_on_bad_disk(&mut self, exit: ExitEvidence) -> Result<()> {
+        self.is_started = false;
+        if self.has_exited_late()? {
+            self.supervision.backoff = Some(Backoff { exit, until: Instant::now() });
         }
         Ok(())
     }

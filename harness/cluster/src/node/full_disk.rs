@@ -54,7 +54,8 @@ impl Node {
     /// *Requires* that the exit was classified as [`BadDisk`](super::ExpectedExit::BadDisk).
     pub(crate) fn has_exited_late(&mut self) -> Result<bool> {
         let Some(FreedSpace { fault_counts, .. }) = self.freed_space else { return Ok(false) };
-        Ok(self.has_disk_failed()? && self.disk_fault_counts()?.failures() == fault_counts.failures())
+        Ok(self.has_disk_failed()?
+            && self.disk_fault_counts()?.failures() == fault_counts.failures())
     }
 
     fn count_writes(&mut self) -> Result<u64> {

@@ -3,6 +3,7 @@
 //! Each fault that a run injects has a *number*, which identifies it.
 
 mod control;
+mod full_disk;
 mod identity;
 mod last_output;
 mod runner;
@@ -67,6 +68,7 @@ pub struct Node {
     pub(super) exit_on_bad_data: Option<ExitEvidence>,
     /// The counts of injected disk faults when the current process started, which are the baseline for later counts.
     pub(super) fault_counts_at_start: DiskFaultCounts,
+    freed_space: Option<full_disk::FreedSpace>,
     /// Whether the process is running, or has exited and the exit has not been handled yet.
     pub(super) is_started: bool,
     pub(super) member_state: MemberState, // Whether the node is in the cluster, joining, leaving, or outside it.
@@ -113,6 +115,7 @@ impl Node {
             may_refuse_data: false,
             exit_on_bad_data: None,
             fault_counts_at_start: DiskFaultCounts::default(),
+            freed_space: None,
             is_started: false,
             member_state: MemberState::default(),
             faults_allowing_exit: BTreeSet::new(),
@@ -125,6 +128,7 @@ impl Node {
     pub(super) async fn start(&mut self) -> Result<()> {
         // Read the counts anew: a killed process may not have saved its crash point count, and a new one starts at 0.
         self.fault_counts_at_start = self.disk_fault_counts().unwrap_or_default();
+        self.freed_space = None;
         self.log_start = self.log_length();
         // Pass on the environment variables that the target's `setup` command has exported.
         let exported = workloads::exported::environment();
@@ -167,8 +171,10 @@ impl Node {
         }
         let StopResult { was_running, exit } = self.end_process(command).await?;
         let is_our_kill = was_running && exit.signal == Some(Signal::SIGKILL as i32);
-        if is_our_kill || self.classify_exit(exit)? == Some(ExpectedExit::BadDisk) {
+        if is_our_kill {
             self.is_started = false;
+        } else if self.classify_exit(exit)? == Some(ExpectedExit::BadDisk) {
+            self.accept_exit_on_bad_disk(exit)?;
         }
         Ok(self.suspend_restarts()?.or(is_our_kill.then_some(exit)))
     }
@@ -239,11 +245,6 @@ impl Node {
             return Ok(Some(ExpectedExit::AllowedByFault));
         }
         Ok(has_bad_disk.then_some(ExpectedExit::BadDisk))
-    }
-
-    /// Returns whether a fault has made a file operation fail since the process was started.
-    pub(super) fn has_disk_failed(&mut self) -> Result<bool> {
-        Ok(self.disk_fault_counts()?.failures() > self.fault_counts_at_start.failures())
     }
 
     /// Returns the disk fault counters since the start of the run. They are zero if the plan has no disk faults.

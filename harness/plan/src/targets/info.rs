@@ -50,6 +50,8 @@ pub struct TargetInfo {
     pub store_options: Vec<String>,
     /// Whether it recovers from an append that lost a sector in its middle. This is the default of `append-holes`.
     pub tolerates_append_holes: bool,
+    /// Whether a node refuses updates after a full disk until it is restarted. The fault `disk` then restarts it.
+    pub needs_restart_after_full_disk: bool,
     /// The further ways in which `schism explore` may vary its workloads.
     pub variations: OptionalVariations,
     /// Whether the server is a subcommand of `schism`. To test another build, that build's `schism` must do the run.
@@ -95,6 +97,7 @@ impl TargetInfo {
             is_lightweight: false,
             store_options: Vec::new(),
             tolerates_append_holes: false,
+            needs_restart_after_full_disk: false,
             variations: OptionalVariations::default(),
             is_schism_subcommand: false,
             rejects_foreign_data_dir: false,

@@ -143,6 +143,10 @@ pub struct Description {
     /// Whether a node may exit if `restart` starts it again: `true`, `false`, or the allowed exit codes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub may_exit: Option<MayExit>,
+    /// Whether the server is meant to refuse updates after a full disk, until it is restarted. Default: `false`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = false))]
+    pub restart_after_full_disk: Option<bool>,
     /// A command that runs after each start of a node, and is repeated until it succeeds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub after_start: Vec<String>,
@@ -319,6 +323,7 @@ impl Description {
             setup: or_inherited(own.setup, base.setup),
             restart: own.restart.or(base.restart),
             may_exit: own.may_exit.or(base.may_exit),
+            restart_after_full_disk: own.restart_after_full_disk.or(base.restart_after_full_disk),
             after_start: or_inherited(own.after_start, base.after_start),
             host_names: or_inherited(own.host_names, base.host_names),
             promote: or_inherited(own.promote, base.promote),

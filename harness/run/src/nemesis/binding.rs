@@ -138,7 +138,7 @@ impl FaultScheduler {
     }
 
     /// Returns a number for a fault that the plan does not list.
-    pub(super) fn next_fault_number(&mut self, cluster: &Cluster) -> u64 {
+    pub(crate) fn next_fault_number(&mut self, cluster: &Cluster) -> u64 {
         self.unplanned_fault_count += 1;
         cluster.plan.faults.iter().map(|fault| fault.fault).max().unwrap_or(0)
             + self.unplanned_fault_count

@@ -16,7 +16,10 @@ use crate::nemesis::unplanned_fault;
 
 impl TimelineRunner<'_, '_> {
     /// Returns whether it has killed any node. They are running again then.
-    pub(super) async fn kill_survivors_of_full_disk(&mut self, has_recovered: bool) -> Result<bool> {
+    pub(super) async fn kill_survivors_of_full_disk(
+        &mut self,
+        has_recovered: bool,
+    ) -> Result<bool> {
         // The checker `liveness` would demand operations after the kill, for which the run has no time left.
         let may_kill =
             has_recovered && !self.checks_liveness() && !self.supervisor.scheduler.has_seen_crash();

@@ -6,6 +6,7 @@
 
 pub mod container_workloads;
 mod cpu_share;
+mod final_kill;
 mod live;
 mod quiet_periods;
 mod recovery_gate;
@@ -117,11 +118,9 @@ pub(crate) async fn run_timeline(
         runner.supervisor.cluster.supervise_during(runner.workers.await_script()).await??;
     }
     runner.abandonment.record_gaps(plan, recorder)?;
-    runner.await_blocked_clients().await?; // Waits for clients whose replies a power loss dropped.
-    let mut timer = RecoveryTimer::start(runner.supervisor);
-    let has_recovered = runner.extend_recovery(&timer).await?;
-    if has_recovered {
-        runner.await_stable_nodes().await?;
+    let (mut has_recovered, mut timer) = runner.await_recovery().await?;
+    if runner.kill_survivors_of_full_disk(has_recovered).await? {
+        (has_recovered, timer) = runner.await_recovery().await?;
     }
     run.begin_phase(Phase::Over.name())?;
     let (end, period) = (Instant::now(), began..recorder.clock().now());
@@ -160,11 +159,25 @@ impl<'r> TimelineRunner<'_, 'r> {
         self.supervisor.cluster.supervise_during(self.workers.finish()).await?
     }
 
+    /// Keeps the clients running after the last fault. Returns whether the cluster has recovered, and its timer.
+    async fn await_recovery(&mut self) -> Result<(bool, RecoveryTimer)> {
+        self.await_blocked_clients().await?; // Waits for clients whose replies a power loss dropped.
+        let timer = RecoveryTimer::start(self.supervisor);
+        let has_recovered = self.extend_recovery(&timer).await?;
+        if has_recovered {
+            self.await_stable_nodes().await?;
+        }
+        Ok((has_recovered, timer))
+    }
+
     fn may_extend_run(&self) -> bool {
-        let suite = &self.run.plan.suite;
         // The `liveness` checker has its own deadline, which a success during an extension would wrongly satisfy.
-        let checkers = plan::suite_checkers(suite, &Budget::default());
-        !suite.phases.recovery.is_zero() && checkers.iter().all(|it| it.name() != "liveness")
+        !self.run.plan.suite.phases.recovery.is_zero() && !self.checks_liveness()
+    }
+
+    fn checks_liveness(&self) -> bool {
+        let checkers = plan::suite_checkers(&self.run.plan.suite, &Budget::default());
+        checkers.iter().any(|it| it.name() == "liveness")
     }
 
     /// Keeps the clients running until restarted nodes stay up, because a crash loop may only show under load.

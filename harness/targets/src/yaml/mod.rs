@@ -201,6 +201,13 @@ impl Target for YamlTarget {
             capabilities: self.list_capabilities(),
             actions: actions.clone(),
             coverage_marks: marks.clone().into_iter().chain(self.marks_of_roles()).collect(),
+            needs_restart_after_full_disk: self.description.restart_after_full_disk.unwrap_or_else(
+                || {
+                    self.node_descriptions()
+                        .iter()
+                        .any(|keys| keys.restart_after_full_disk == Some(true))
+                },
+            ),
             relaunches_on_upgrade: true,
             is_always_caught_up: true,
             declared_replicas: *replicas,

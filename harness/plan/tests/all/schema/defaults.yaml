@@ -57,7 +57,7 @@ samples:
       Load.arrivals: closed-loop
       Timeouts.warm-up: 2m
       Timeouts.recovery: 3m
-      Description.may-exit: false
+      Description.may-exit|restart-after-full-disk: false
       Description.port: 7000
       Description.repair: []
       Description.private-tmp: false
@@ -180,7 +180,7 @@ defaults:
 # Keys whose written default stays in the plan's suite, while the rest of the plan must not change. Code may read them
 # only together with their default, as `unwrap_or` does. Most override an inherited value, or depend on the command.
 kept:
-  - Description.may-exit|private-tmp|repair|restart|stop-signal|stop-timeout
+  - Description.may-exit|private-tmp|repair|restart|restart-after-full-disk|stop-signal|stop-timeout
   - Fault.*.nodes
   - Fault.crash-point.by
   - Load.arrivals

@@ -11,6 +11,8 @@ quorums:
   failure-detection: 16s
 # At the level ONE, an isolated node answers from its own copy, or says that no replica is alive.
 isolated-reads: read-replica
+# After an error of the commit log, a node stops its transports (`commit_failure_policy: stop`).
+restart-after-full-disk: true
 environment:
   JVM_OPTS: -Xms256m -Xmx512m
 files:

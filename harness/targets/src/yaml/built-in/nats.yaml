@@ -23,6 +23,8 @@ files:
 start: ["{{program}}", --config, "{{home}}/nats.conf"]
 stop-signal: SIGINT
 stop-timeout: 1m
+# A server that runs out of space turns JetStream off.
+restart-after-full-disk: true
 client: nats
 connection:
   NATS_URL: "nats://{{addresses|replace(',', ',nats://')}}"
