@@ -141,13 +141,14 @@ async def follow(node: str) -> None:
     while True:
         previous = position
         for page in await call(node, ["changes", ME, start_id, position]):
-            start_id, position, records = page
-            store(records)
+            with contextlib.suppress(OSError):  # the disk is full, so the page is fetched again
+                store(page[2])
+                start_id, position = page[:2]
         await asyncio.sleep(0 if position - previous == PAGE else 1)
 
 
 async def handle(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    with contextlib.closing(writer), contextlib.suppress(ConnectionError):
+    with contextlib.closing(writer), contextlib.suppress(OSError):
         while (line := (await reader.readline()).decode()).endswith("\n"):
             if line.startswith("["):
                 reply = json.dumps(serve_peer(*json.loads(line)))

@@ -52,7 +52,7 @@ workloads:
     timeout: 2s
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
-phases: { warm-up: 4s, faults: 105s, recovery: 2s, quiesce: 30s }
+phases: { warm-up: 4s, faults: 120s, recovery: 2s, quiesce: 30s }
 background-work: 10s # hints and repairs may still change data this long after the clients stop
 
 # `schism faults` lists all faults. Clocks are behind before all partitions, and ahead after them.
@@ -116,8 +116,35 @@ faults:
         - await: recovery
         - sleep: 16s
   - scenario:
-      name: clocks-ahead
+      name: clean-restarts
       at: 97s
+      lasting: 6s
+      overtime: 2m
+      exclusive: true
+      steps:
+        - start: { restart: { lasting: 4s } }
+        - sleep: 4s
+        - stop: restart
+        - await: recovery
+  # The servers must accept updates again without a restart, unless their target has `restart-after-full-disk: true`.
+  - scenario:
+      name: full-disks
+      at: 103s
+      lasting: 9s
+      overtime: 1m
+      exclusive: true
+      steps:
+        - start: { disk: { nodes: all, at-once: all, error: full, optional: true } }
+        - sleep: 2s
+        - stop: disk
+        - await: recovery
+        - await: { operations: { count: 50, names: [update] } }
+        - start: { kill: { nodes: all, at-once: all } }
+        - stop: kill
+        - await: recovery
+  - scenario:
+      name: clocks-ahead
+      at: 112s
       lasting: 8s
       overtime: 2m
       exclusive: true

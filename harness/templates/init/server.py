@@ -64,6 +64,8 @@ def execute(request: str) -> str:
                 return "MISMATCH"
             store({arguments[0]: None if command == "DEL" else int(arguments[-1])})
             return "OK"
+        except OSError:  # the disk is full, but the log's buffer may reach it later
+            return "UNKNOWN"
         finally:
             update_lock.release()
     return json.dumps(data.copy() if command == "DUMP" else data.get(arguments[0]))
@@ -92,7 +94,8 @@ def serve(request: str) -> str:
 def replicate() -> None:
     while True:
         if (reply := forward("DUMP\n")).startswith("{"):
-            with contextlib.suppress(ValueError):  # the primary died within its reply
+            # The primary may have died within its reply, and the disk may be full.
+            with contextlib.suppress(ValueError, OSError):
                 if changes := dict(json.loads(reply).items() - data.items()):
                     store(changes)
         time.sleep(0.5)

@@ -29,7 +29,7 @@ workloads:
   - { workload: { register: { keyspace: once, write-once: true } }, clients: 6, placement: per-node, rate: 10, timeout: 3s }
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
-phases: { warm-up: 4s, faults: 95s, recovery: 2s, quiesce: 30s }
+phases: { warm-up: 4s, faults: 106s, recovery: 2s, quiesce: 30s }
 
 # `schism faults` lists all faults. Partitions and pauses should outlast your server's election timeout.
 faults:
@@ -45,3 +45,26 @@ faults:
   - scenario: { name: isolated-leader, at: 71s, lasting: 12s, repeat: true, exclusive: true, if-leader: true }
   - scenario: { name: failover-in-flight, at: 83s, lasting: 8s, repeat: true, exclusive: true, if-leader: true }
   - scenario: { name: lagging-follower, at: 91s, lasting: 4s, repeat: true, exclusive: true, if-leader: true }
+  - scenario:
+      name: clean-restarts
+      at: 95s
+      lasting: 6s
+      overtime: 2m
+      exclusive: true
+      steps:
+        - start: { restart: { lasting: 4s } }
+        - sleep: 4s
+        - stop: restart
+        - await: recovery
+  # The servers must accept updates again without a restart, unless their target has `restart-after-full-disk: true`.
+  - scenario:
+      name: full-disks
+      at: 101s
+      lasting: 5s
+      overtime: 2m
+      exclusive: true
+      steps:
+        - start: { disk: { nodes: all, at-once: all, error: full, optional: true } }
+        - sleep: 2s
+        - stop: disk
+        - await: recovery

@@ -197,7 +197,7 @@ fn tutorial_suite(suite: &str) -> String {
     lines.chain([template!("tutorial.yaml")]).collect()
 }
 
-/// Warns if this machine lacks network namespaces. Without FUSE, replaces the suite's power losses with kills.
+/// Warns if this machine lacks network namespaces. Without FUSE, replaces the suite's disk faults with kills.
 fn fit_to_machine(suite: String) -> String {
     if let Ok(Some(why)) = sandbox::doctor::namespace_obstacle() {
         print_error(&format!(
@@ -209,12 +209,20 @@ fn fit_to_machine(suite: String) -> String {
     }
     print_error(
         "warning: this machine cannot inject power loss without /dev/fuse, so the suite kills all \
-         nodes instead, which does not test fsync; see `schism doctor`",
+         nodes instead, which tests neither fsync nor a full disk; see `schism doctor`",
     );
     let kill =
         "# With /dev/fuse, make this a `power-loss`, and restore that in the scenarios.\n  - kill:";
     let scenario = "- scenario: { name: power-loss";
     let suite = suite.replace("{ power-loss:", "{ kill:").replace("stop: power-loss", "stop: kill");
+    let suite = suite
+        .replace("{ disk:", "{ kill:")
+        .replace(", error: full", "")
+        .replace("stop: disk", "stop: kill");
+    let suite = suite.replace(
+        "name: full-disks",
+        "name: kills # With /dev/fuse, use a `disk` with `error: full`.",
+    );
     suite.replace("- power-loss:", kill).replace(scenario, &format!("# {scenario}"))
 }
 

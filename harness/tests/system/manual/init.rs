@@ -34,7 +34,7 @@ fn init_writes_nothing_if_one_of_its_files_exists() {
 #[test]
 fn the_leader_scenarios_run_undisturbed_and_only_with_a_leader_check() {
     let template = include_str!("../../../templates/init/suite.yaml");
-    for (key, scenarios) in [("# leader:", 0), ("leader:", 6)] {
+    for (key, scenarios) in [("# leader:", 2), ("leader:", 8)] {
         let suite = Suite::parse("suite.yaml", &template.replace("# leader:", key)).unwrap();
         for seed in 0..20 {
             let plan = Plan::resolve(suite.clone(), seed);
@@ -84,7 +84,7 @@ fn without_fuse_init_warns_and_kills_all_nodes_instead() {
 fn shorten_suite(here: &Workspace, fault: &str) {
     let suite = here
         .read("suite.yaml")
-        .replace("warm-up: 4s, faults: 95s, recovery: 2s", "warm-up: 1s, faults: 6s, recovery: 1s")
+        .replace("warm-up: 4s, faults: 106s, recovery: 2s", "warm-up: 1s, faults: 6s, recovery: 1s")
         .replace("3s: 2000, ", "3s: 30, ");
     let (head, _) = suite.split_once("\nfaults:").unwrap();
     here.write("suite.yaml", &format!("{head}\nfaults:\n  - {fault}\n"));
@@ -101,6 +101,84 @@ fn the_example_server_survives_power_losses_only_with_its_fsync() {
     here.schism("run suite.yaml --seed 1", 0);
     here.write("server.py", &here.read("server.py").replace("os.fsync(", "("));
     assert_has(&here.schism("run suite.yaml --seed 1", 1).out, "lost acknowledged write");
+}
+
+/// Returns the project of `init` under one full disk, with `from` replaced by `to` in its server.
+fn project_with_full_disk(from: &str, to: &str) -> Workspace {
+    require::target(&["python3"]);
+    require::fuse();
+    let here = Workspace::new();
+    here.schism("init", 0);
+    shorten_suite(&here, "disk: { nodes: n1, error: full, at: 1s, lasting: 2s }");
+    assert_has(&here.read("server.py"), from);
+    here.write("server.py", &here.read("server.py").replace(from, to));
+    here
+}
+
+/// The example server's handling of a failed write.
+const ON_FULL_DISK: &str = "            return \"UNKNOWN\"\n        finally:";
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_must_take_updates_after_a_full_disk_unless_it_declares_a_restart() {
+    let stuck =
+        "            globals()['store'] = lambda _: os.close(-1)\n".to_owned() + ON_FULL_DISK;
+    let here = project_with_full_disk(ON_FULL_DISK, &stuck);
+    let suite = here.read("suite.yaml");
+    let report = here.run_suite(&format!("{suite}timeouts: {{ recovery: 5s }}"), "--seed 1", 1);
+    assert_has(&report, "restart-after-full-disk");
+    // Earlier releases wrote plans without this key.
+    let plan = here.read("runs/my-server/latest/plan.yaml");
+    here.write("recorded.yaml", &plan.replace("frees-full-disks: true\n", ""));
+    here.schism("replay recorded.yaml", 0);
+    here.run_suite(&suite.replace("port: 7000", "restart-after-full-disk: true"), "--seed 1", 0);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_server_that_outlives_a_full_disk_must_keep_its_updates_through_a_kill() {
+    let here = project_with_full_disk("", "");
+    here.schism("run suite.yaml --seed 1", 0);
+    let history = here.read("runs/my-server/latest/history.jsonl");
+    assert_has(&history, "kept running");
+    assert!(!history.contains("had exited"));
+    // The primary goes on with a log that no restart will find.
+    let reopen = "            globals()['log'] = open(f'{DIRECTORY}/other', 'ab')\n".to_owned();
+    let here = project_with_full_disk(ON_FULL_DISK, &(reopen + ON_FULL_DISK));
+    assert_has(&here.schism("run suite.yaml --seed 1", 1).out, "lost acknowledged write");
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn a_full_disk_excuses_an_exit_soon_after_it_but_not_a_later_crash() {
+    for (seconds, code) in [(0, 0), (4, 0), (20, 1)] {
+        let exit = format!("            threading.Timer({seconds}, os._exit, [3]).start()\n");
+        let here = project_with_full_disk(ON_FULL_DISK, &(exit + ON_FULL_DISK));
+        let length = format!("faults: {}s", seconds + 6);
+        let report = here.run_suite(
+            &here.read("suite.yaml").replace("faults: 6s", &length),
+            "--seed 1",
+            code,
+        );
+        assert_eq!(report.contains("exit status: 3"), code == 1, "{report}");
+    }
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn clocks_are_skewed_in_a_directory_with_any_name() {
+    require::target(&["python3"]);
+    let here = Workspace::new();
+    here.schism("init", 0);
+    shorten_suite(&here, "clock: { skews: [{ offset: { by: 1h } }], at: 0s, lasting: 2s }");
+    let reads_clock =
+        here.read("server.py").replace("time.sleep(0.5)", "time.sleep(0.5); time.time()");
+    here.write("server.py", &reads_clock);
+    let suite = here.read("suite.yaml").replace("{ skews", "{ nodes: n2, skews");
+    for option in ["port: 7000", "private-tmp: true"] {
+        here.write("suite.yaml", &suite.replace("port: 7000", option));
+        expect(here.command("run suite.yaml --seed 1 --runs").arg("my runs: $LIB"), 0);
+    }
 }
 
 #[test]
