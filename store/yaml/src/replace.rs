@@ -52,7 +52,8 @@ pub fn replace_node(text: &str, keys: &[&str], line: &str) -> Result<String, Err
     let mut span: Option<Range<usize>> = None;
     walk(text, &mut |event, path, _| {
         // The start and the end of an indented map or list take no space, and the end lies at the next node.
-        if event.bytes > 0 && path.get(..keys.len()).is_some_and(|prefix| prefix == keys) {
+        let takes_space = event.bytes > 0 || event.kind == Kind::Scalar;
+        if takes_space && path.get(..keys.len()).is_some_and(|prefix| prefix == keys) {
             span.get_or_insert(event.offset..0).end = event.offset + event.bytes;
         }
         Ok(())
@@ -111,6 +112,7 @@ mod tests {
             ("a:\n  b: { x: [1,\n   2] } # end\n  c: 1", "a:\n  b: NEW\n # end\n  c: 1"),
             ("a:\n  b:\n    x: 1\n    y:\n    - 2\n  c: 1", "a:\n  b:\n    NEW\n\n\n  c: 1"),
             ("a:\r\n  b:\r\n    é: |\r\n      1\r\n  c: 1", "a:\r\n  b:\r\n    NEW\r\n\r\n  c: 1"),
+            ("a:\n  b:\n    x:\n  c: 1", "a:\n  b:\n    NEW\n  c: 1"),
         ] {
             assert_eq!(replace_node(text, &["a", "b"], "NEW").unwrap(), expected);
         }

@@ -96,7 +96,6 @@ impl Benchmark {
         } else {
             yaml::parse(&expanded).map_err(|error| SuiteError::syntax(name, &expanded, &error))?
         };
-        let text = &*expanded;
         if options.no_faults {
             document.remove_faults();
         }
@@ -110,7 +109,7 @@ impl Benchmark {
                 {
                     anyhow!("--{option}: {}", error.message)
                 }
-                _ => SuiteError::semantic(name, text, error).into(),
+                _ => source::semantic_error(name, text, &expanded, error).into(),
             }
         })?;
         let Benchmark { suite, keyspace, .. } = &mut benchmark;
@@ -120,7 +119,7 @@ impl Benchmark {
         if suite.cluster.keyspace(keyspace).is_some_and(has_siblings) {
             benchmark.protocol = BenchProtocol::Siblings(Arc::default());
         }
-        benchmark.file = yaml::parse(text)?;
+        benchmark.file = yaml::parse(&expanded)?;
         benchmark.file.remove("variables");
         Ok(benchmark)
     }

@@ -47,7 +47,7 @@ impl Suite {
             .and_then(|()| known_failures::validate(&suite))
             .and_then(|()| local_reads::validate(&suite)) // Can one node's own copy be read, if a check needs that?
             .and_then(|()| suite.validate_election_deadline()) // Can `must-elect-within` be checked on this target?
-            .map_err(|error| SuiteError::semantic(name, expanded, error))?;
+            .map_err(|error| source::semantic_error(name, text, expanded, error))?;
         suite.cluster.unset_defaults_of_target(); // Like `unset_defaults`, for defaults that depend on the target.
         // Drop the optional faults that need a capability which the target lacks.
         suite.faults =

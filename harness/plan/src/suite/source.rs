@@ -80,10 +80,34 @@ fn expand_file(
     let mut expanded = Expanded { text, used };
     if let Some(other) = target_file_name(&expanded.text) {
         let (base, used) = read_target(file, &expanded.text, &other, &values, depth)?;
-        expanded.text = inherit_target(file, &expanded.text, base)?;
+        // The target's variables also apply to the rest of this file.
+        let (text, _) =
+            variables::substitute(file, &expanded.text, &new_values(&used, &values), &is_used)?;
+        expanded.text = inherit_target(file, &text, base)?;
         expanded.used.extend(used);
     }
     Ok(expanded)
+}
+
+fn new_values(values: &VariableValues, known: &VariableValues) -> VariableValues {
+    let new = values.iter().filter(|(name, _)| !known.contains_key(*name));
+    new.map(|(name, value)| (name.clone(), value.clone())).collect()
+}
+
+/// Returns `error` at its place in `file`. `expanded` is the result of [`expand`] for `text`.
+pub fn semantic_error(
+    file: &str,
+    text: &str,
+    expanded: &str,
+    error: ValidationError,
+) -> SuiteError {
+    match target_file_name(text).filter(|_| error.path.starts_with(yaml_path!["cluster", "target"]))
+    {
+        // The expanded target is one generated line, which the user would not recognize.
+        Some(other) => SuiteError::semantic(file, text, error)
+            .with_context(&format!("with the target of {other}")),
+        None => SuiteError::semantic(file, expanded, error),
+    }
 }
 
 /// Returns the file that `cluster.target` or its `like` names. A syntax error is left for the caller's parser.

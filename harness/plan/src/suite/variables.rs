@@ -212,11 +212,14 @@ fn to_scalar(text: &str) -> String {
     json_to_yaml(&serde_json::Value::from(text).to_string())
 }
 
-/// Escapes the characters of `json` that YAML would reject, or read as line breaks.
+/// Escapes the characters of `json` that YAML would reject, or read as line breaks. Others must stay, or a secret that
+/// contains them would not be masked in an error.
 pub(super) fn json_to_yaml(json: &str) -> String {
     let escaped = json.chars().map(|c| match c {
-        ' '..='~' => c.to_string(),
-        _ => format!("\\U{:08x}", u32::from(c)),
+        '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}' => {
+            format!("\\u{:04x}", u32::from(c))
+        }
+        _ => c.to_string(),
     });
     escaped.collect()
 }

@@ -80,6 +80,9 @@ fn keys_and_variables_override_those_of_the_other_file() {
     let changed = target(&[("mode", "slow"), ("port_number", "9")]);
     assert_eq!((&*changed.start[1], changed.port), ("--mode=slow", Some(9)));
     assert_eq!(Vec::from_iter(changed.environment.values()), ["é\u{2028}", "c"]);
+    let own_use = suite_text("", r#"{ like: server.yaml, other-ports: ["{{port_number}}"] }"#);
+    let suite = parse(files.path(), &own_use, &[]).unwrap();
+    assert_eq!(suite.cluster.target.unwrap().description().other_ports, [7100]);
     // The other file uses `size` only outside its target.
     assert!(parse(files.path(), &text, &[("size", "1")]).unwrap_err().contains("does not use"));
     let file = files.path().join("user.yaml").display().to_string();
@@ -105,10 +108,12 @@ fn an_error_names_the_file_and_the_line_that_cause_it() {
         ("typo.yaml", &SERVER.replace("build:", "biuld:")),
         ("loop.yaml", "cluster: { target: { like: ./loop.yaml } }"),
         ("compose.yaml", "services: {}"),
+        ("template.yaml", &SERVER.replace("{{ip}}", "{{ipp}}")),
     ]);
     for (head, target, message) in [
         ("", "typo.yaml", "typo.yaml:5:5"),
         ("typo: 1", "{ like: server.yaml,\n  port: 9 }", "user.yaml:6:1"),
+        ("", "template.yaml", "with the target of template.yaml: cluster.target.start"),
         ("", "missing.yaml", "failed to read"),
         ("", "loop.yaml", "leads back to itself"),
         ("", "compose.yaml", "has no `cluster.target`"),
