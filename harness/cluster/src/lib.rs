@@ -200,6 +200,7 @@ impl Cluster {
         let evidence = self.send_signal(name, ProcessCommand::Pause).await?;
         if evidence.is_some() {
             self.node(name)?.record_event(EventKind::Pause, "");
+            self.node(name)?.set_paused(true);
         }
         Ok(evidence)
     }
@@ -208,6 +209,7 @@ impl Cluster {
     pub async fn resume(&mut self, name: &str) -> Result<Option<StateEvidence>> {
         // Record the event first, because the node may answer clients before its thread states have been read.
         self.node(name)?.record_event(EventKind::Resume, "");
+        self.node(name)?.set_paused(false);
         self.send_signal(name, ProcessCommand::Resume).await
     }
 

@@ -159,7 +159,7 @@ impl Node {
     }
 
     pub(super) async fn supervise(&mut self) -> Result<()> {
-        if self.has_restart_policy() {
+        if self.has_restart_policy() || self.has_seen_full_disk() {
             self.handle_exit()?;
         }
         if self.supervision.backoff.as_ref().is_some_and(|it| it.until <= Instant::now()) {

@@ -19,6 +19,9 @@ const EXIT_GRACE: Duration = Duration::from_secs(10);
 /// The end of the last full disk that made an operation of the current process fail.
 pub(super) struct FreedSpace {
     at: Instant,
+    /// The end of the grace period, which does not run while the process is paused.
+    grace_end: Instant,
+    paused_at: Option<Instant>,
     /// The counts of injected disk faults, and of all writes, at that time.
     fault_counts: DiskFaultCounts,
     writes: u64,
@@ -28,13 +31,26 @@ impl Node {
     /// Records that the disk, which was full, has space again.
     pub fn record_freed_space(&mut self) -> Result<()> {
         let (fault_counts, writes) = (self.disk_fault_counts()?, self.count_writes()?);
-        self.freed_space = Some(FreedSpace { at: Instant::now(), fault_counts, writes });
+        let (at, grace_end) = (Instant::now(), Instant::now() + EXIT_GRACE);
+        self.freed_space =
+            Some(FreedSpace { at, grace_end, paused_at: None, fault_counts, writes });
         Ok(())
     }
 
-    /// Whether the running process has seen a full disk.
-    pub fn has_outlived_full_disk(&mut self) -> bool {
-        self.freed_space.is_some() && self.is_running()
+    /// Returns when the last full disk ended, if the running process has seen one.
+    pub fn outlived_full_disk_at(&mut self) -> Option<Instant> {
+        self.freed_space.as_ref().map(|freed| freed.at).filter(|_| self.is_running())
+    }
+
+    pub(crate) fn has_seen_full_disk(&self) -> bool {
+        self.freed_space.is_some()
+    }
+
+    /// Stops the grace period while the process is paused.
+    pub(crate) fn set_paused(&mut self, is_paused: bool) {
+        let Some(freed) = &mut self.freed_space else { return };
+        freed.grace_end += freed.paused_at.map_or_default(|time| time.elapsed());
+        freed.paused_at = is_paused.then(Instant::now);
     }
 
     /// Whether the running process has seen a full disk, and has written to it since.
@@ -45,7 +61,7 @@ impl Node {
 
     /// Returns whether a fault has made a file operation of this process fail, so that the process may exit.
     pub(crate) fn has_disk_failed(&mut self) -> Result<bool> {
-        let expired = self.freed_space.as_ref().filter(|freed| freed.at.elapsed() > EXIT_GRACE);
+        let expired = self.freed_space.as_ref().filter(|freed| Instant::now() > freed.grace_end);
         let baseline = expired.map_or(self.fault_counts_at_start, |freed| freed.fault_counts);
         Ok(self.disk_fault_counts()?.failures() > baseline.failures())
     }

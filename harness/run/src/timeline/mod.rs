@@ -119,9 +119,11 @@ pub(crate) async fn run_timeline(
     }
     runner.abandonment.record_gaps(plan, recorder)?;
     let (mut has_recovered, mut timer) = runner.await_recovery().await?;
-    if runner.kill_survivors_of_full_disk(has_recovered).await? {
+    // The nodes that have outlived a full disk must still show that their updates last.
+    while has_recovered && runner.kill_survivors().await? {
         (has_recovered, timer) = runner.await_recovery().await?;
     }
+    runner.record_spared_survivors()?;
     run.begin_phase(Phase::Over.name())?;
     let (end, period) = (Instant::now(), began..recorder.clock().now());
     let generators = runner.stop().await?;

@@ -150,6 +150,16 @@ fn a_server_that_outlives_a_full_disk_must_keep_its_updates_through_a_kill() {
 
 #[test]
 #[ignore = "slow tier"]
+fn a_server_that_keeps_updates_only_in_memory_after_a_full_disk_is_not_valid() {
+    let in_memory = "            globals()['store'] = data.update\n".to_owned() + ON_FULL_DISK;
+    let here = project_with_full_disk(ON_FULL_DISK, &in_memory);
+    assert_has(&here.schism("run suite.yaml --seed 1", 2).out, "n1 wrote nothing");
+    let single = here.read("suite.yaml").replace("nodes: 3", "nodes: 1");
+    assert_has(&here.run_suite(&single, "--seed 1", 1), "lost acknowledged write");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_full_disk_excuses_an_exit_soon_after_it_but_not_a_later_crash() {
     for (seconds, code) in [(0, 0), (4, 0), (20, 1)] {
         let exit = format!("            threading.Timer({seconds}, os._exit, [3]).start()\n");
