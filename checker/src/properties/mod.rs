@@ -96,10 +96,14 @@ impl Property {
     /// Returns the checker of this property, for all keys.
     pub fn checker(self, terms: &CheckSettings) -> Box<dyn Checker> {
         let checker = self.strict_checker(terms);
-        if self.definition().has_initial_values { terms.excusing(checker) } else { checker }
+        if self.definition().has_initial_values {
+            terms.allowing_unknown_initial(checker)
+        } else {
+            checker
+        }
     }
 
-    /// Returns the checker for all keys, which excuses nothing with unknown initial values.
+    /// Returns the checker for all keys, which takes the initial values as known.
     pub(crate) fn strict_checker(self, terms: &CheckSettings) -> Box<dyn Checker> {
         match self {
             // Only a run must have replica reads.

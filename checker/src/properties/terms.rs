@@ -31,12 +31,12 @@ pub struct CheckSettings {
 }
 
 impl CheckSettings {
-    /// Wraps `judge` so that it reports no violation that an unknown initial value could explain.
-    pub(crate) fn excusing(&self, judge: Box<dyn Checker>) -> Box<dyn Checker> {
+    /// Wraps `checker` so that it reports no violation that an unknown initial value could explain.
+    pub(crate) fn allowing_unknown_initial(&self, checker: Box<dyn Checker>) -> Box<dyn Checker> {
         if self.is_initial_unknown {
-            Box::new(UnknownInitial::new(judge, self.failed_cas))
+            Box::new(UnknownInitial::new(checker, self.failed_cas))
         } else {
-            judge
+            checker
         }
     }
 

@@ -86,7 +86,7 @@ impl Selector<'_> {
         let is_pipelined = hints.asks(&pipeline::function())
             && hints.asks_only(&[pipeline::function(), pipeline::observe(), Function::ReadReplica]);
         let mut checkers = if is_pipelined {
-            vec![terms.excusing(Box::new(Pipelines::new(self.keyspace.clone())))]
+            vec![terms.allowing_unknown_initial(Box::new(Pipelines::new(self.keyspace.clone())))]
         } else if of_objects.is_empty() {
             let model = terms.model.map_or_else(|| hints.taken(), Taken::For);
             if terms.model.is_none() && of_several_keys(model, hints).is_none() {
@@ -98,7 +98,9 @@ impl Selector<'_> {
         };
         checkers.insert(0, Box::new(activity));
         if hints.asks(&Function::ReadReplica) {
-            checkers.push(terms.excusing(Box::new(Convergence::new(self.keyspace.clone()))));
+            checkers.push(
+                terms.allowing_unknown_initial(Box::new(Convergence::new(self.keyspace.clone()))),
+            );
         }
         if self.history.faults().iter().any(|fault| fault.begin.is_some()) {
             checkers.push(self.required(Property::Service));
@@ -133,7 +135,10 @@ impl Selector<'_> {
         // `Resurrection` knows no compare-and-set of registers, and linearizability implies it anyway.
         let is_register = model == Taken::For(ModelName::Register);
         if is_siblings || is_register && asks(Function::Delete) && !asks(Function::Cas) {
-            checkers.push(self.terms.excusing(Box::new(Resurrection::new(self.keyspace.clone()))));
+            checkers.push(
+                self.terms
+                    .allowing_unknown_initial(Box::new(Resurrection::new(self.keyspace.clone()))),
+            );
         }
         checkers
     }
@@ -142,7 +147,9 @@ impl Selector<'_> {
         match (of_several_keys(model, &self.hints), model) {
             (Some(Property::Bank), _) => {
                 let bank = self.terms.bank(self.keyspace.clone());
-                self.terms.excusing(Box::new(bank.where_overdrafts_are(Overdrafts::Unknown)))
+                self.terms.allowing_unknown_initial(Box::new(
+                    bank.where_overdrafts_are(Overdrafts::Unknown),
+                ))
             }
             (Some(level), _) => self.required(level),
             (_, Taken::For(ModelName::Counter)) if self.terms.model.is_none() => self.for_counter(),
@@ -216,14 +223,16 @@ impl Selector<'_> {
             );
             self.lost_writes()
         } else {
-            self.terms.excusing(Box::new(SetFull::new(self.keyspace.clone()).of_inserts()))
+            self.terms.allowing_unknown_initial(Box::new(
+                SetFull::new(self.keyspace.clone()).of_inserts(),
+            ))
         };
         optional.push(self.costly(Property::Linearizability).stronger());
         survey(required, optional)
     }
 
     fn lost_writes(&self) -> Box<dyn Checker> {
-        self.terms.excusing(Box::new(LostWrites::new(self.keyspace.clone())))
+        self.terms.allowing_unknown_initial(Box::new(LostWrites::new(self.keyspace.clone())))
     }
 
     fn required(&self, property: Property) -> Box<dyn Checker> {
@@ -257,6 +266,6 @@ impl Selector<'_> {
     }
 
     fn build(&self, property: Property, terms: &CheckSettings) -> Box<dyn Checker> {
-        terms.excusing(property.checker_of(self.keyspace.clone(), 0, terms))
+        terms.allowing_unknown_initial(property.checker_of(self.keyspace.clone(), 0, terms))
     }
 }

@@ -6,7 +6,7 @@ mod sequential;
 mod transactions;
 
 use super::Certificate;
-use crate::checkers::{Guess, Sequential, UnknownInitial};
+use crate::checkers::{Candidate, Sequential, UnknownInitial};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::properties::Property;
@@ -20,13 +20,13 @@ impl Property {
         if !terms.is_initial_unknown || !certificate.accuses() {
             return Some(certificate);
         }
-        let guesses =
-            UnknownInitial::new(self.strict_checker(terms), terms.failed_cas).excuses(history);
-        if guesses.is_empty() {
+        let candidates = UnknownInitial::new(self.strict_checker(terms), terms.failed_cas)
+            .explaining_candidates(history);
+        if candidates.is_empty() {
             return Some(certificate);
         }
-        let again = self.certificate_of(&Guess::applied(&guesses, history), terms)?;
-        let why = Guess::describe(&guesses, history.ledger());
+        let again = self.certificate_of(&Candidate::applied(&candidates, history), terms)?;
+        let why = Candidate::describe(&candidates, history.ledger());
         Some(certificate.where_also(again, &why))
     }
 

@@ -5,7 +5,7 @@
 
 use hashbrown::HashMap;
 
-use super::initial_value::{Deed, UnknownInitial, unnamed_value};
+use super::initial_value::{RegisterAccess, UnknownInitial, unnamed_value};
 use crate::canonical;
 use crate::event::Function;
 use crate::finding::{Anomaly, Finding, Verdict};
@@ -33,7 +33,7 @@ type Registers = HashMap<Option<Text>, Register>;
 
 /// An initial value under which a counterexample is no violation.
 #[derive(Clone, Copy)]
-struct Excuse<'h> {
+struct Hypothesis<'h> {
     /// An operation of the counterexample that may have found it.
     reader: &'h Entry,
     value: Datum,
@@ -41,7 +41,7 @@ struct Excuse<'h> {
     is_unnamed: bool,
 }
 
-impl Excuse<'_> {
+impl Hypothesis<'_> {
     fn describe(&self, ledger: &Ledger) -> String {
         let value = shorten(&ledger.value(self.value));
         if self.is_unnamed {
@@ -60,40 +60,46 @@ impl UnknownInitial {
             return;
         }
         let (ledger, registers) = (history.ledger(), registers(history.ledger()));
-        let has_guesses = finding.reasons().contains(&Reason::InitialValue);
-        let excuse = |anomaly: &Anomaly| self.excuse(ledger, &registers, anomaly, has_guesses);
+        let has_candidates = finding.reasons().contains(&Reason::InitialValue);
+        let hypothesis =
+            |anomaly: &Anomaly| self.hypothesis(ledger, &registers, anomaly, has_candidates);
         let mut open: Vec<&mut Anomaly> = finding.anomalies.iter_mut().collect();
         for _ in 0..ROUNDS_MAX {
-            let (mut excused, mut deferred) = (Vec::new(), Vec::new());
+            let (mut explained, mut deferred) = (Vec::new(), Vec::new());
             let mut assumed = HashMap::new();
             for anomaly in open {
-                let Some(excuse) = excuse(anomaly) else { continue };
-                let key = excuse.reader.key;
-                if self.add_earlier_update(ledger, registers[&key].first_update, excuse, anomaly) {
+                let Some(hypothesis) = hypothesis(anomaly) else { continue };
+                let key = hypothesis.reader.key;
+                if self.add_earlier_update(
+                    ledger,
+                    registers[&key].first_update,
+                    hypothesis,
+                    anomaly,
+                ) {
                     continue;
                 }
                 // One check can assume only one value for each key.
-                if *assumed.entry(key).or_insert(excuse.value) == excuse.value {
-                    excused.push((anomaly, excuse));
+                if *assumed.entry(key).or_insert(hypothesis.value) == hypothesis.value {
+                    explained.push((anomaly, hypothesis));
                 } else {
                     deferred.push(anomaly);
                 }
             }
-            if excused.is_empty() {
+            if explained.is_empty() {
                 return;
             }
-            open = self.add_other_violations(history, excused);
+            open = self.add_other_violations(history, explained);
             open.append(&mut deferred);
         }
     }
 
-    fn excuse<'h>(
+    fn hypothesis<'h>(
         &self,
         ledger: &'h Ledger,
         registers: &Registers,
         anomaly: &Anomaly,
-        has_guesses: bool,
-    ) -> Option<Excuse<'h>> {
+        has_candidates: bool,
+    ) -> Option<Hypothesis<'h>> {
         let entry = |operation: &Operation| {
             let at =
                 ledger.entries().binary_search_by_key(&operation.invoked, |it| it.invoked as usize);
@@ -107,40 +113,49 @@ impl UnknownInitial {
         }
         entries.sort_by_key(|it| it.invoked);
         let alone = canonical::replay(&anomaly.witness);
-        let (finding, guesses) = self.judge(&alone);
+        let (finding, candidates) = self.check_with_candidates(&alone);
         let unnamed = |reader: &'h Entry| {
             let of_key = registers[&reader.key].entries.iter();
-            let value = unnamed_value(of_key.filter_map(|it| Deed::of(ledger, ledger.entry(*it))));
-            Excuse { reader, value, is_unnamed: true }
+            let value = unnamed_value(
+                of_key.filter_map(|it| RegisterAccess::of(ledger, ledger.entry(*it))),
+            );
+            Hypothesis { reader, value, is_unnamed: true }
         };
-        let mut deeds = entries.iter().filter_map(|it| Deed::of(ledger, it));
-        let rules_out_nil =
-            |deed: &Deed<'_>| self.observes_mismatches && deed.mismatch == Some(Datum::Nil);
-        match (finding.verdict(), guesses.first()) {
+        let mut accesses = entries.iter().filter_map(|it| RegisterAccess::of(ledger, it));
+        let rules_out_nil = |access: &RegisterAccess<'_>| {
+            self.observes_mismatches && access.mismatch == Some(Datum::Nil)
+        };
+        match (finding.verdict(), candidates.first()) {
             (Verdict::Invalid, _) => None,
-            (_, Some(guess)) => {
-                let at = alone.ledger().entries().iter().position(|it| it.invoked == guess.read)?;
+            (_, Some(candidate)) => {
+                let at =
+                    alone.ledger().entries().iter().position(|it| it.invoked == candidate.read)?;
                 let reader = entries[at];
-                if guess.is_unnamed {
+                if candidate.is_unnamed {
                     return Some(unnamed(reader));
                 }
-                Some(Excuse { reader, value: Deed::of(ledger, reader)?.found?, is_unnamed: false })
+                Some(Hypothesis {
+                    reader,
+                    value: RegisterAccess::of(ledger, reader)?.found?,
+                    is_unnamed: false,
+                })
             }
             // Without an acknowledged operation, the checker has skipped the key.
             (_, None)
                 if !entries.iter().any(|it| it.is_ok())
-                    && let Some(deed) = deeds.clone().find(rules_out_nil) =>
+                    && let Some(access) = accesses.clone().find(rules_out_nil) =>
             {
-                Some(unnamed(deed.entry))
+                Some(unnamed(access.entry))
             }
             // The checker has assumed another initial value than nil.
             (_, None) => {
-                let may_find_nil = |deed: &Deed<'_>| {
-                    deed.found == Some(Datum::Nil)
-                        || self.observes_mismatches && deed.mismatch.is_some_and(|it| !it.is_nil())
+                let may_find_nil = |access: &RegisterAccess<'_>| {
+                    access.found == Some(Datum::Nil)
+                        || self.observes_mismatches
+                            && access.mismatch.is_some_and(|it| !it.is_nil())
                 };
-                let reader = deeds.find(may_find_nil).filter(|_| has_guesses)?.entry;
-                Some(Excuse { reader, value: Datum::Nil, is_unnamed: false })
+                let reader = accesses.find(may_find_nil).filter(|_| has_candidates)?.entry;
+                Some(Hypothesis { reader, value: Datum::Nil, is_unnamed: false })
             }
         }
     }
@@ -150,39 +165,40 @@ impl UnknownInitial {
         &self,
         ledger: &Ledger,
         first_update: Option<u32>,
-        excuse: Excuse<'_>,
+        hypothesis: Hypothesis<'_>,
         anomaly: &mut Anomaly,
     ) -> bool {
-        let Some(update) = first_update.filter(|it| ledger.entry(*it).precedes(excuse.reader))
+        let Some(update) = first_update.filter(|it| ledger.entry(*it).precedes(hypothesis.reader))
         else {
             return false;
         };
         let update = ledger.operation(update);
         let cast = LabelledOperations::new(anomaly.witness.iter().chain([&update]));
         let witness = cast.witness();
-        if self.judge(&canonical::replay(&witness)).0.verdict() != Verdict::Invalid {
+        if self.check_with_candidates(&canonical::replay(&witness)).0.verdict() != Verdict::Invalid
+        {
             return false;
         }
         anomaly.because = format!(
             "{} {} Nor can {} be the initial value, because {} was acknowledged before {} began.",
             cast.introduction(),
             cast.adopt(&anomaly.because, &anomaly.witness),
-            excuse.describe(ledger),
+            hypothesis.describe(ledger),
             cast.label(&update),
-            cast.label_at(excuse.reader.invoked as usize),
+            cast.label_at(hypothesis.reader.invoked as usize),
         );
         anomaly.witness = witness;
         true
     }
 
-    /// Adds to each anomaly the violation that its key has under the excuse. Returns those that have grown.
+    /// Adds to each anomaly the violation that its key has under the hypothesis. Returns those that have grown.
     fn add_other_violations<'a>(
         &self,
         history: &History,
-        excused: Vec<(&'a mut Anomaly, Excuse<'_>)>,
+        explained: Vec<(&'a mut Anomaly, Hypothesis<'_>)>,
     ) -> Vec<&'a mut Anomaly> {
         let ledger = history.ledger();
-        let initial: Vec<_> = excused.iter().map(|(_, it)| (it.reader.key, it.value)).collect();
+        let initial: Vec<_> = explained.iter().map(|(_, it)| (it.reader.key, it.value)).collect();
         let others = self.checker.check(&history.with_initial(&initial)).anomalies;
         let mut by_key = HashMap::new();
         for other in &others {
@@ -190,12 +206,12 @@ impl UnknownInitial {
                 by_key.entry(operation.key.as_deref().unwrap_or_default()).or_insert(other);
             }
         }
-        let grow = |(anomaly, excuse): (&'a mut Anomaly, Excuse<'_>)| {
-            let other = by_key.get(ledger.key(excuse.reader))?;
-            *anomaly = unite(anomaly, other, &excuse.describe(ledger))?;
+        let grow = |(anomaly, hypothesis): (&'a mut Anomaly, Hypothesis<'_>)| {
+            let other = by_key.get(ledger.key(hypothesis.reader))?;
+            *anomaly = unite(anomaly, other, &hypothesis.describe(ledger))?;
             Some(anomaly)
         };
-        excused.into_iter().filter_map(grow).collect()
+        explained.into_iter().filter_map(grow).collect()
     }
 }
 
@@ -217,9 +233,11 @@ fn unite(own: &Anomaly, other: &Anomaly, initial: &str) -> Option<Anomaly> {
 fn registers(ledger: &Ledger) -> Registers {
     let mut registers = Registers::new();
     for key in ledger.by_key(&Keyspace::all()) {
-        let deed = |number: &u32| Some((*number, Deed::of(ledger, ledger.entry(*number))?));
-        if key.entries.iter().all(|number| deed(number).is_some()) {
-            let updates = key.entries.iter().filter_map(deed).filter(|(_, it)| it.left.is_some());
+        let access =
+            |number: &u32| Some((*number, RegisterAccess::of(ledger, ledger.entry(*number))?));
+        if key.entries.iter().all(|number| access(number).is_some()) {
+            let updates =
+                key.entries.iter().filter_map(access).filter(|(_, it)| it.written.is_some());
             let first =
                 updates.filter_map(|(number, it)| Some((it.entry.returned()?, number))).min();
             let first_update = first.map(|(_, number)| number);

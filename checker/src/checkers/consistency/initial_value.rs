@@ -37,7 +37,7 @@ pub(crate) struct UnknownInitial {
 
 /// The most values that are tried for a key. Only many clients that began at the same time can
 /// produce so many.
-const GUESSES_MOST: usize = 16;
+const CANDIDATES_MAX: usize = 16;
 
 /// The checkers under which a read may miss an update that was acknowledged before it began.
 const WITHOUT_REAL_TIME: [&str; 4] =
@@ -45,7 +45,7 @@ const WITHOUT_REAL_TIME: [&str; 4] =
 
 /// A possible initial value of a register, with an early operation that read it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Guess {
+pub(crate) struct Candidate {
     pub(crate) key: Option<Text>,
     pub(crate) value: Datum,
     /// The line on which that operation was invoked, from zero.
@@ -61,28 +61,28 @@ pub(crate) struct Guess {
     pub(super) is_unnamed: bool,
 }
 
-/// The guesses for one key, most likely first.
-struct Guesses {
-    all: Vec<Guess>,
-    /// The index of the guess that is being tried.
+/// The candidates for one key, most likely first.
+struct Candidates {
+    all: Vec<Candidate>,
+    /// The index of the candidate that is being tried.
     at: usize,
 }
 
 /// The value that an operation read from its register, and the value that it left there, if it
 /// happened.
-pub(super) struct Deed<'l> {
+pub(super) struct RegisterAccess<'l> {
     pub(super) entry: &'l Entry,
     pub(super) found: Option<Datum>,
-    pub(super) left: Option<Datum>,
+    pub(super) written: Option<Datum>,
     /// The value that a failed compare-and-set expected.
     pub(super) mismatch: Option<Datum>,
 }
 
-impl Deed<'_> {
+impl RegisterAccess<'_> {
     /// Returns `None` if a register has no such operation.
-    pub(super) fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<Deed<'l>> {
+    pub(super) fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<RegisterAccess<'l>> {
         let pair = ledger.words().members(entry.argument);
-        let (found, left) = match ledger.function(entry) {
+        let (found, written) = match ledger.function(entry) {
             Function::Read | Function::Write | Function::Delete | Function::Cas
                 if ledger.was_declined(entry) =>
             {
@@ -99,20 +99,22 @@ impl Deed<'_> {
         let is_list = |value: Datum| matches!(value, Datum::List(_));
         let is_mismatch = *ledger.function(entry) == Function::Cas && ledger.was_declined(entry);
         let mismatch = pair.filter(|_| is_mismatch).and_then(<[Datum]>::first).copied();
-        (!found.is_some_and(is_list)).then_some(Deed { entry, found, left, mismatch })
+        (!found.is_some_and(is_list)).then_some(RegisterAccess { entry, found, written, mismatch })
     }
 }
 
-/// Returns a value that none of `deeds` reads, writes or expects.
-pub(super) fn unnamed_value<'l>(deeds: impl Iterator<Item = Deed<'l>>) -> Datum {
-    let named: HashSet<Datum> =
-        deeds.flat_map(|deed| [deed.found, deed.left, deed.mismatch]).flatten().collect();
+/// Returns a value that none of `accesses` reads, writes or expects.
+pub(super) fn unnamed_value<'l>(accesses: impl Iterator<Item = RegisterAccess<'l>>) -> Datum {
+    let named: HashSet<Datum> = accesses
+        .flat_map(|access| [access.found, access.written, access.mismatch])
+        .flatten()
+        .collect();
     (0..=i64::MAX).map(Datum::Int).find(|it| !named.contains(it)).expect("histories are finite")
 }
 
-impl Guesses {
-    /// Collects guesses for the keys in which `checker` has found `anomalies`.
-    fn all(history: &History, wrapper: &UnknownInitial, anomalies: &[Anomaly]) -> Vec<Guesses> {
+impl Candidates {
+    /// Collects candidates for the keys in which `checker` has found `anomalies`.
+    fn all(history: &History, wrapper: &UnknownInitial, anomalies: &[Anomaly]) -> Vec<Candidates> {
         // Runs of schism begin with an empty store. They are recognised by their phases.
         if !history.phases().is_empty() {
             return Vec::new();
@@ -121,18 +123,18 @@ impl Guesses {
         let keys = ledger.by_key(&Keyspace::all());
         let broken = broken_keys(ledger, anomalies);
         let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
-        let guesses = |of: &OfKey| {
+        let candidates = |of: &OfKey| {
             let anomaly = by_key.get(&of.key.map(|key| ledger.words().str(key)));
             let useful =
                 anomaly.and_then(|it| explaining_values(&*wrapper.checker, ledger, of, it));
             if useful.as_ref().is_some_and(HashSet::is_empty) {
                 return None;
             }
-            Guesses::of(ledger, of, wrapper, |value| {
+            Candidates::of(ledger, of, wrapper, |value| {
                 useful.as_ref().is_none_or(|it| it.contains(value))
             })
         };
-        keys.iter().filter(|of| broken.contains(&of.key)).filter_map(guesses).collect()
+        keys.iter().filter(|of| broken.contains(&of.key)).filter_map(candidates).collect()
     }
 
     fn of(
@@ -140,34 +142,35 @@ impl Guesses {
         of: &OfKey,
         wrapper: &UnknownInitial,
         is_useful: impl Fn(&Datum) -> bool,
-    ) -> Option<Guesses> {
+    ) -> Option<Candidates> {
         let ignores_real_time = WITHOUT_REAL_TIME.contains(&wrapper.name());
-        let deeds = of.entries.iter().map(|number| Deed::of(ledger, ledger.entry(*number)));
-        let deeds = deeds.collect::<Option<Vec<Deed<'_>>>>()?;
-        let updates = || deeds.iter().filter(|deed| deed.left.is_some());
-        let settled = updates().filter_map(|deed| deed.entry.returned()).min();
-        let written: HashSet<Datum> = updates().filter_map(|deed| deed.left).collect();
-        let is_early = |entry: &Entry| settled.is_none_or(|line| entry.invoked < line);
-        let candidate = |deed: &Deed<'_>| {
-            let is_early = is_early(deed.entry);
+        let accesses =
+            of.entries.iter().map(|number| RegisterAccess::of(ledger, ledger.entry(*number)));
+        let accesses = accesses.collect::<Option<Vec<RegisterAccess<'_>>>>()?;
+        let updates = || accesses.iter().filter(|access| access.written.is_some());
+        let first_ack = updates().filter_map(|access| access.entry.returned()).min();
+        let written: HashSet<Datum> = updates().filter_map(|access| access.written).collect();
+        let is_early = |entry: &Entry| first_ack.is_none_or(|line| entry.invoked < line);
+        let early_value = |access: &RegisterAccess<'_>| {
+            let is_early = is_early(access.entry);
             let is_unwritten =
                 |value: &Datum| !written.contains(value) && !matches!(value, Datum::List(_));
-            match ledger.function(deed.entry) {
+            match ledger.function(access.entry) {
                 Function::ReadReplica => {
-                    deed.entry.replied().filter(|it| is_early && is_unwritten(it))
+                    access.entry.replied().filter(|it| is_early && is_unwritten(it))
                 }
-                _ => deed.found.filter(|it| is_early || ignores_real_time && is_unwritten(it)),
+                _ => access.found.filter(|it| is_early || ignores_real_time && is_unwritten(it)),
             }
         };
-        let mut found: Vec<(Datum, &Entry)> = deeds
+        let mut found: Vec<(Datum, &Entry)> = accesses
             .iter()
-            .filter_map(|deed| Some((candidate(deed)?, deed.entry)))
+            .filter_map(|access| Some((early_value(access)?, access.entry)))
             .filter(|(value, _)| !value.is_nil() && is_useful(value))
             .collect();
         let mut began = HashMap::<Datum, u32>::new();
         let last = found.iter().map(|(_, entry)| entry.completed).max().unwrap_or(0);
-        for deed in updates().take_while(|deed| deed.entry.invoked < last) {
-            began.entry(deed.left?).or_insert(deed.entry.invoked);
+        for access in updates().take_while(|access| access.entry.invoked < last) {
+            began.entry(access.written?).or_insert(access.entry.invoked);
         }
         // A value that no operation can have written by then is more likely the initial one than a
         // value whose write had begun.
@@ -176,32 +179,35 @@ impl Guesses {
         };
         found.sort_by_key(|(value, entry)| (may_be_written(value, entry), entry.completed));
         let mut seen = HashSet::new();
-        let guess = |value: Datum, entry: &Entry, is_unnamed: bool| {
+        let candidate = |value: Datum, entry: &Entry, is_unnamed: bool| {
             let is_unwritten = !is_unnamed && entry.is_ok() && !may_be_written(&value, entry);
             let Entry { invoked: read, began_at, process, .. } = *entry;
             let (key, is_early) = (of.key, is_early(entry));
-            Guess { key, value, read, began_at, process, is_unwritten, is_early, is_unnamed }
+            Candidate { key, value, read, began_at, process, is_unwritten, is_early, is_unnamed }
         };
-        let rules_out_nil = |deed: &&Deed<'_>| {
-            wrapper.observes_mismatches && deed.mismatch == Some(Datum::Nil) && is_early(deed.entry)
+        let rules_out_nil = |access: &&RegisterAccess<'_>| {
+            wrapper.observes_mismatches
+                && access.mismatch == Some(Datum::Nil)
+                && is_early(access.entry)
         };
-        let mismatch = deeds.iter().find(rules_out_nil).map(|deed| deed.entry);
-        let unnamed = mismatch.map(|entry| guess(unnamed_value(deeds.into_iter()), entry, true));
-        let all: Vec<Guess> = found
+        let mismatch = accesses.iter().find(rules_out_nil).map(|access| access.entry);
+        let unnamed =
+            mismatch.map(|entry| candidate(unnamed_value(accesses.into_iter()), entry, true));
+        let all: Vec<Candidate> = found
             .into_iter()
             .filter(|(value, _)| seen.insert(*value))
-            .take(GUESSES_MOST)
-            .map(|(value, entry)| guess(value, entry, false))
+            .take(CANDIDATES_MAX)
+            .map(|(value, entry)| candidate(value, entry, false))
             .chain(unnamed.filter(|it| is_useful(&it.value)))
             .collect();
-        (!all.is_empty()).then_some(Guesses { all, at: 0 })
+        (!all.is_empty()).then_some(Candidates { all, at: 0 })
     }
 
-    fn current(&self) -> Guess {
+    fn current(&self) -> Candidate {
         self.all[self.at]
     }
 
-    /// Moves to the next guess. Returns false if there is none.
+    /// Moves to the next candidate. Returns false if there is none.
     fn advance(&mut self) -> bool {
         let has_next = self.at + 1 < self.all.len();
         self.at += usize::from(has_next);
@@ -209,23 +215,24 @@ impl Guesses {
     }
 }
 
-impl Guess {
-    /// Whether `anomalies` contain the read that this guess should explain.
+impl Candidate {
+    /// Whether `anomalies` contain the read that this candidate should explain.
     pub(crate) fn is_refuted(&self, anomalies: &[Anomaly]) -> bool {
         let mut members = anomalies.iter().flat_map(|anomaly| &anomaly.witness);
         members.any(|operation| operation.invoked == self.read as usize)
     }
 
-    /// Returns `history` with the initial values of `guesses`.
-    pub(crate) fn applied(guesses: &[Guess], history: &History) -> History {
-        let initial: Vec<_> = guesses.iter().map(|guess| (guess.key, guess.value)).collect();
+    /// Returns `history` with the initial values of `candidates`.
+    pub(crate) fn applied(candidates: &[Candidate], history: &History) -> History {
+        let initial: Vec<_> =
+            candidates.iter().map(|candidate| (candidate.key, candidate.value)).collect();
         history.with_initial(&initial)
     }
 
-    /// Describes the guesses: `possible initial value: x: line 1 found 0 before any update was
+    /// Describes the candidates: `possible initial value: x: line 1 found 0 before any update was
     /// acknowledged: …`.
-    pub(crate) fn describe(guesses: &[Guess], ledger: &Ledger) -> String {
-        let Some(first) = guesses.first() else { return String::new() };
+    pub(crate) fn describe(candidates: &[Candidate], ledger: &Ledger) -> String {
+        let Some(first) = candidates.first() else { return String::new() };
         let value = shorten(&ledger.value(first.value));
         // Where events have no times, the number of the line stands for it.
         let when = if ledger.is_untimed() {
@@ -247,7 +254,7 @@ impl Guess {
         let option =
             if first.is_unnamed { "it with --initial" } else { &format!("--initial {value}") };
         let key = first.key.map_or("", |key| ledger.words().str(key));
-        let more = match guesses.len() - 1 {
+        let more = match candidates.len() - 1 {
             0 => String::new(),
             more => format!("; likewise for {}", count(more, "other key")),
         };
@@ -271,7 +278,7 @@ fn explaining_values(
     of: &OfKey,
     anomaly: &Anomaly,
 ) -> Option<HashSet<Datum>> {
-    if checker.name() != super::linearizability::NAME || anomaly.witness.len() > GUESSES_MOST {
+    if checker.name() != super::linearizability::NAME || anomaly.witness.len() > CANDIDATES_MAX {
         return None;
     }
     let lines: Vec<u32> = anomaly.witness.iter().map(|it| it.invoked as u32).collect();
@@ -280,10 +287,11 @@ fn explaining_values(
         let at = of.entries.binary_search_by_key(line, |it| ledger.entry(*it).invoked).ok()?;
         let entry = ledger.entry(of.entries[at]);
         // A failed compare-and-set may have read any value.
-        values.extend(Deed::of(ledger, entry).filter(|it| it.mismatch.is_none())?.found);
+        values.extend(RegisterAccess::of(ledger, entry).filter(|it| it.mismatch.is_none())?.found);
     }
     for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
-        let is_read = Deed::of(ledger, entry)?.left.is_some_and(|it| values.contains(&it));
+        let is_read =
+            RegisterAccess::of(ledger, entry)?.written.is_some_and(|it| values.contains(&it));
         if is_read && !lines.contains(&entry.invoked) {
             return None;
         }
@@ -313,14 +321,14 @@ impl UnknownInitial {
         UnknownInitial { checker, observes_mismatches }
     }
 
-    /// Returns the finding for `history` with the combination of guesses that explains most keys.
-    fn try_all(&self, guesses: &mut [Guesses], history: &History) -> Finding {
+    /// Returns the finding for `history` with the combination of candidates that explains most keys.
+    fn try_all(&self, candidates: &mut [Candidates], history: &History) -> Finding {
         loop {
-            let current: Vec<Guess> = guesses.iter().map(Guesses::current).collect();
-            let finding = self.checker.check(&Guess::applied(&current, history));
+            let current: Vec<Candidate> = candidates.iter().map(Candidates::current).collect();
+            let finding = self.checker.check(&Candidate::applied(&current, history));
             let broken = broken_keys(history.ledger(), &finding.anomalies);
-            let open = guesses.iter_mut().filter(|it| broken.contains(&it.current().key));
-            // All keys move to their next guess in the same round, so that the number of rounds
+            let open = candidates.iter_mut().filter(|it| broken.contains(&it.current().key));
+            // All keys move to their next candidate in the same round, so that the number of rounds
             // does not grow with the number of keys.
             if open.filter_map(|it| it.advance().then_some(())).count() == 0 {
                 return finding;
@@ -329,46 +337,47 @@ impl UnknownInitial {
     }
 
     /// Returns possible initial values of the keys that are invalid only if they began with nil.
-    pub(crate) fn excuses(&self, history: &History) -> Vec<Guess> {
-        self.judge(history).1
+    pub(crate) fn explaining_candidates(&self, history: &History) -> Vec<Candidate> {
+        self.check_with_candidates(history).1
     }
 
-    /// Returns the finding, and the guesses that it depends on.
-    pub(super) fn judge(&self, history: &History) -> (Finding, Vec<Guess>) {
+    /// Returns the finding, and the candidates that it depends on.
+    pub(super) fn check_with_candidates(&self, history: &History) -> (Finding, Vec<Candidate>) {
         let strict = self.checker.check(history);
         if strict.verdict() != Verdict::Invalid {
             return (strict, Vec::new());
         }
         let ledger = history.ledger();
-        let mut guesses = Guesses::all(history, self, &strict.anomalies);
-        if guesses.is_empty() {
+        let mut candidates = Candidates::all(history, self, &strict.anomalies);
+        if candidates.is_empty() {
             return (strict, Vec::new());
         }
-        let mut again = self.try_all(&mut guesses, history);
-        // A key that no value explains is checked with its most likely guess, unless that guess
+        let mut again = self.try_all(&mut candidates, history);
+        // A key that no value explains is checked with its most likely candidate, unless that candidate
         // itself is part of the anomaly.
         let broken = broken_keys(ledger, &again.anomalies);
-        let stuck = guesses.iter_mut().filter(|it| broken.contains(&it.current().key) && it.at > 0);
+        let stuck =
+            candidates.iter_mut().filter(|it| broken.contains(&it.current().key) && it.at > 0);
         if stuck.map(|it| it.at = 0).count() > 0 {
-            let current: Vec<Guess> = guesses.iter().map(Guesses::current).collect();
-            again = self.checker.check(&Guess::applied(&current, history));
+            let current: Vec<Candidate> = candidates.iter().map(Candidates::current).collect();
+            again = self.checker.check(&Candidate::applied(&current, history));
         }
         let broken = broken_keys(ledger, &again.anomalies);
-        let is_kept = |guess: &Guess| {
-            !broken.contains(&guess.key)
-                || guess.is_unwritten && !guess.is_refuted(&again.anomalies)
+        let is_kept = |candidate: &Candidate| {
+            !broken.contains(&candidate.key)
+                || candidate.is_unwritten && !candidate.is_refuted(&again.anomalies)
         };
-        let (kept, refuted): (Vec<Guess>, Vec<Guess>) =
-            guesses.iter().map(Guesses::current).partition(is_kept);
+        let (kept, refuted): (Vec<Candidate>, Vec<Candidate>) =
+            candidates.iter().map(Candidates::current).partition(is_kept);
         // Violations that exist in any case are reported from the strict check, which names them
         // best: as values that no operation wrote.
         if kept.is_empty() {
             return (strict, kept);
         }
         if !refuted.is_empty() {
-            again = self.checker.check(&Guess::applied(&kept, history));
+            again = self.checker.check(&Candidate::applied(&kept, history));
         }
-        let description = Guess::describe(&kept, ledger);
+        let description = Candidate::describe(&kept, ledger);
 
         let summary = format!("{description}; then {}", again.summary);
         (
@@ -389,7 +398,7 @@ impl Checker for UnknownInitial {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let mut finding = self.judge(history).0;
+        let mut finding = self.check_with_candidates(history).0;
         self.complete_counterexamples(history, &mut finding);
         finding
     }
