@@ -2,6 +2,7 @@
 
 mod components;
 pub(crate) mod durability;
+pub(crate) mod initial_value;
 pub(crate) mod isolation;
 pub(crate) mod linearizability;
 pub(crate) mod orders;

@@ -34,6 +34,7 @@ use crate::operation::{Operation, Outcome};
 /// leave out, in order.
 pub(super) fn alone<'h>(
     kind: Kind,
+    initial: &Value,
     time: Time,
     all: &[&'h Operation],
     few: &[&Operation],
@@ -60,7 +61,8 @@ pub(super) fn alone<'h>(
         let updates = all.iter().filter(|one| one.f != Function::Read && one.may_have_happened());
         let (updates, struck) =
             (updates.copied().collect::<Vec<_>>(), struck().collect::<Vec<_>>());
-        return pieces::without(&updates, &struck, whole()).map_err(|missing| vec![missing]);
+        return pieces::without(initial, &updates, &struck, whole())
+            .map_err(|missing| vec![missing]);
     }
     let seen = Seen::by(kind, time, few);
     let missing: Vec<_> = struck().filter(|operation| seen.depends_on(operation)).collect();
@@ -87,7 +89,7 @@ pub(crate) fn closed(
         looked += all.len() * lines.len();
         let is_kept = |operation: &&&Operation| lines.contains(&operation.invoked);
         let few: Vec<&Operation> = all.iter().filter(is_kept).copied().collect();
-        match alone(kind, time, &all, &few) {
+        match alone(kind, initial, time, &all, &few) {
             Ok(rest) if no_order(kind, initial, time, &rest).is_ok() => break,
             // The parts removed from replies mattered too. A witness of all operations removes
             // nothing.

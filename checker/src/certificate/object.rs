@@ -72,6 +72,14 @@ impl<'h> Item<'h> {
         }
     }
 
+    /// Returns the members of a list in order. Nil and the empty text have no piece, and other values are one.
+    pub(super) fn pieces(value: &'h Value) -> Vec<Item<'h>> {
+        match Item::of(value) {
+            Item::Text("") => Vec::new(),
+            item => Item::all(value).unwrap_or_else(|| vec![item]),
+        }
+    }
+
     /// Returns the members of a list in order. `None` if `value` is neither a list nor nil.
     fn all(value: &'h Value) -> Option<Vec<Item<'h>>> {
         match value {
@@ -113,7 +121,7 @@ impl<'h> State<'h> {
     fn has_pieces(&self, reply: &Value) -> bool {
         let mut pieces = self.sequence.iter();
         let Value::Text(text) = reply else {
-            return pieces.eq(&Item::all(reply).unwrap_or_else(|| vec![Item::of(reply)]));
+            return pieces.eq(&Item::pieces(reply));
         };
         let rest = pieces.try_fold(text.as_str(), |rest, piece| match piece {
             Item::Text(piece) => rest.strip_prefix(piece),
@@ -186,11 +194,12 @@ impl Kind {
         }
     }
 
-    /// Returns the content before any operation; registers and counters start with `initial`.
+    /// Returns the content before any operation; registers, strings, lists and counters start with `initial`.
     pub(super) fn start(self, initial: &Value) -> State<'_> {
         let mut state = State::default();
         match self {
             Kind::Register | Kind::RegisterObserved => state.set(Item::of(initial)),
+            Kind::Kv => state.sequence = Item::pieces(initial).into(),
             Kind::Counter => state.set(Item::Int(initial.number().unwrap_or(0))),
             _ => {}
         }

@@ -1,13 +1,13 @@
 //! Removes pieces of text from a witness about a key-value key, together with the updates that
 //! wrote them.
 //!
-//! A reply is a concatenation of pieces, each put or appended by an update. If all updates of a
+//! A reply is a concatenation of pieces, each initial, put or appended. If all updates of a
 //! piece are removed from an order of the whole history, the piece disappears from every reply and
-//! the rest of each reply stays. Two kinds of updates must not be removed: the put that a reply
-//! begins with, and a delete after which a reply may begin.
+//! the rest of each reply stays. Three kinds of updates must not be removed: the put that a reply
+//! begins with, a delete after which a reply may begin, and an update of an initial piece.
 //!
 //! This requires knowing the pieces of each text. They are known if the text can be split in
-//! exactly one way into pieces that updates wrote.
+//! exactly one way into pieces that updates wrote, or that the key began with.
 
 use std::collections::BTreeSet;
 
@@ -20,6 +20,7 @@ use crate::operation::{Operation, Outcome};
 /// Returns `few` without the pieces of the updates in `struck`, or one of these updates that `few`
 /// depend on.
 pub(super) fn without<'h>(
+    initial: &Value,
     updates: &[&'h Operation],
     struck: &[&'h Operation],
     few: Vec<Operation>,
@@ -36,8 +37,12 @@ pub(super) fn without<'h>(
     };
     let gone: HashSet<_> =
         struck.iter().filter(is_shown).map(|one| Item::of(&one.argument)).collect();
+    let initial = Item::pieces(initial);
+    let known: HashSet<_> =
+        updates.iter().map(|one| Item::of(&one.argument)).chain(initial.clone()).collect();
     let is_halved = |update: &&&Operation| {
-        few.iter().any(|one| one.argument == update.argument) && is_shown(update)
+        let is_initial = initial.contains(&Item::of(&update.argument));
+        (is_initial || few.iter().any(|one| one.argument == update.argument)) && is_shown(update)
     };
     if let Some(half) = struck.iter().find(is_halved) {
         return Err(half);
@@ -56,7 +61,7 @@ pub(super) fn without<'h>(
             rest.push(operation);
             continue;
         };
-        let mut pieces = match split_into_pieces(&reply, updates) {
+        let mut pieces = match split_into_pieces(&reply, &known) {
             Told::Once(pieces) => pieces,
             Told::Never => {
                 rest.push(operation);
@@ -114,15 +119,14 @@ enum Told {
     Often,
 }
 
-/// Splits `reply` into the pieces that updates wrote.
-fn split_into_pieces(reply: &Value, updates: &[&Operation]) -> Told {
+/// Splits `reply` into `known` pieces.
+fn split_into_pieces(reply: &Value, known: &HashSet<Item<'_>>) -> Told {
     let Value::Text(text) = reply else {
         let pieces = listed(reply);
-        let written: HashSet<_> = updates.iter().map(|one| Item::of(&one.argument)).collect();
-        let is_written = |piece: &Value| written.contains(&Item::of(piece));
+        let is_written = |piece: &Value| known.contains(&Item::of(piece));
         return if pieces.iter().all(is_written) { Told::Once(pieces) } else { Told::Never };
     };
-    let pieces: HashSet<&str> = updates.iter().filter_map(|one| written(&one.argument)).collect();
+    let pieces: HashSet<&str> = known.iter().filter_map(written).collect();
     let lengths: BTreeSet<usize> = pieces.iter().map(|piece| piece.len()).collect();
     // For each offset in the text: the number of ways to split the text before it, and the last
     // piece of one of them.
@@ -151,9 +155,9 @@ fn split_into_pieces(reply: &Value, updates: &[&Operation]) -> Told {
     Told::Once(cut)
 }
 
-fn written(value: &Value) -> Option<&str> {
-    match value {
-        Value::Text(text) if !text.is_empty() => Some(text),
+fn written<'h>(piece: &Item<'h>) -> Option<&'h str> {
+    match *piece {
+        Item::Text(text) if !text.is_empty() => Some(text),
         _ => None,
     }
 }

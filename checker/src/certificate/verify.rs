@@ -179,7 +179,7 @@ fn judge(
         }
         Claim::Invalid { witness, .. } => {
             let few = named(operations, witness)?;
-            let few = alone(model, time, operations, &few).map_err(|missing| {
+            let few = alone(model, &of.initial, time, operations, &few).map_err(|missing| {
                 format!("the counterexample leaves out line {}", missing[0].line())
             })?;
             no_order(model, &of.initial, time, &few).map(|()| Verdict::Invalid)

@@ -7,7 +7,7 @@ mod run;
 
 pub use consistency::bank::{Bank, Overdrafts};
 pub use consistency::causal::Causal;
-pub(crate) use consistency::initial_value::{Candidate, UnknownInitial};
+pub(crate) use consistency::initial_value::{Candidate, Order, UnknownInitial};
 pub use consistency::linearizability::Linearizability;
 pub use consistency::pipelines::Pipelines;
 pub use consistency::sequential::Sequential;

@@ -26,7 +26,7 @@ impl History {
                     round.note.client_nodes.iter().any(|it| Some(it.as_str()) == node)
                 })
         };
-        let mut view = self.with_initial(&[]);
+        let mut view = self.with_initial([]);
         let read = view.ledger_mut().number_of(&Function::Read, false);
         let read = read.expect("a run has few functions");
         for (number, _) in (0..).zip(ledger.entries()).filter(|(_, entry)| is_of_client(entry)) {

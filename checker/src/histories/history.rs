@@ -17,7 +17,7 @@ use crate::histories::{
     notes::{Phase, RunNote, foreign},
     results, synonyms,
 };
-use crate::ledger::{Datum, Entry, Ledger, Text};
+use crate::ledger::{Entry, Ledger, Text};
 use crate::operation::{Operation, Outcome};
 
 /// All events of a run in real-time order. Well-formed by construction: every process is
@@ -202,11 +202,14 @@ impl History {
 
     /// Returns a copy of this history, without its warnings, in which registers held the `initial`
     /// values before the first line.
-    pub(crate) fn with_initial(&self, initial: &[(Option<Text>, Datum)]) -> History {
+    pub(crate) fn with_initial(
+        &self,
+        initial: impl IntoIterator<Item = (Option<Text>, Value)>,
+    ) -> History {
         let (nemesis, nemesis_lines) = (self.nemesis.clone(), self.nemesis_lines.clone());
         let mut ledger = self.ledger.clone();
         for (key, value) in initial {
-            ledger.begin_key_with(*key, *value);
+            ledger.begin_key_with(key, &value).expect("a key holds a value, not a note");
         }
         History { ledger, nemesis, nemesis_lines, lines: self.lines, ..History::default() }
     }

@@ -1,5 +1,6 @@
 //! The columns of the table of properties.
 
+use crate::checkers::Order;
 use crate::checkers::objects::{CheckKey, PerKey};
 use crate::keyspace::Keyspace;
 use crate::properties::terms::CheckSettings;
@@ -15,6 +16,7 @@ pub(crate) struct Definition {
     pub(super) class: Class,
     pub(super) is_certified: bool,
     pub(crate) has_initial_values: bool,
+    pub(crate) order: Order,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,6 +35,7 @@ pub(super) fn named(name: &'static str) -> Definition {
         class: Class::Safety,
         is_certified: false,
         has_initial_values: true,
+        order: Order::RealTime,
     }
 }
 
@@ -59,6 +62,11 @@ impl Definition {
     /// Marks a property that [`crate::certificate::verify`] supports.
     pub(super) fn certified(self) -> Definition {
         Definition { is_certified: true, ..self }
+    }
+
+    /// Sets how the property orders operations, which decides the reads that may see an initial value.
+    pub(super) fn ordered_by(self, order: Order) -> Definition {
+        Definition { order, ..self }
     }
 
     /// Marks a property whose violations no unknown initial value can explain.

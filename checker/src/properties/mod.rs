@@ -16,9 +16,9 @@ use serde::{Deserialize, Serialize};
 use self::definition::{Class, Context, Definition, named};
 use self::terms::CheckSettings;
 use crate::checkers::{
-    Availability, Causal, Convergence, Eventual, FalseSiblings, Liveness, LostWrites, Overdrafts,
-    Resurrection, Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Uninterrupted,
-    objects,
+    Availability, Causal, Convergence, Eventual, FalseSiblings, Liveness, LostWrites, Order,
+    Overdrafts, Resurrection, Sequential, Service, Sessions, SetFull, StaleReads, Staleness,
+    Uninterrupted, objects,
 };
 use crate::event::Function;
 use crate::finding::Checker;
@@ -96,11 +96,8 @@ impl Property {
     /// Returns the checker of this property, for all keys.
     pub fn checker(self, terms: &CheckSettings) -> Box<dyn Checker> {
         let checker = self.strict_checker(terms);
-        if self.definition().has_initial_values {
-            terms.allowing_unknown_initial(checker)
-        } else {
-            checker
-        }
+        let Definition { has_initial_values, order, .. } = self.definition();
+        if has_initial_values { terms.allowing_unknown_initial(order, checker) } else { checker }
     }
 
     /// Returns the checker for all keys, which takes the initial values as known.

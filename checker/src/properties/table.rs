@@ -14,6 +14,7 @@ macro_rules! property_table {
             /// Every operation takes effect at one moment between its invocation and its completion.
             #[default]
             Linearizability: named("linearizability").alias("linearizable").certified()
+                .ordered_by(Order::Linearization)
                 .on(&["register", "cas-register", "set", "counter", "unique-ids", "custom"]),
                 |cx| Box::new(cx.terms.linearizability(cx.keyspace));
             /// A read returns what was acknowledged before it began, or something newer.
@@ -51,14 +52,17 @@ macro_rules! property_table {
             Uninterrupted: named("uninterrupted").deadline(),
                 |cx| Box::new(Uninterrupted::new(cx.keyspace, OUTAGE_MAX));
             /// Each key has one order of its operations that agrees with the order of every process.
-            Sequential: named("sequential").certified().on(&["register", "custom"]),
+            Sequential: named("sequential").certified().ordered_by(Order::Process)
+                .on(&["register", "custom"]),
                 |cx| Box::new(Sequential::new(cx.keyspace).of_each_key().within(cx.budget));
             /// A process that sees a write also sees every write that causally precedes it.
-            Causal: named("causal").certified().on(&["register", "custom"]),
+            Causal: named("causal").certified().ordered_by(Order::Process)
+                .on(&["register", "custom"]),
                 |cx| Box::new(Causal::new(cx.keyspace).within(cx.budget));
             /// The session guarantees: read your writes, monotonic reads, monotonic writes, writes
             /// follow reads.
-            Sessions: named("sessions").certified().on(&["register", "custom"]),
+            Sessions: named("sessions").certified().ordered_by(Order::Process)
+                .on(&["register", "custom"]),
                 |cx| Box::new(Sessions::new(cx.keyspace).within(cx.budget));
             /// Elements that were added to a set stay in it: Jepsen's `set-full`.
             Set: named("set").certified().on(&["set", "custom"]),

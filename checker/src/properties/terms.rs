@@ -2,7 +2,7 @@
 
 use crate::algorithms::durability::Conflicts;
 use crate::algorithms::isolation::bank_setup::BankSetup;
-use crate::checkers::{Bank, Linearizability, Transactions, UnknownInitial};
+use crate::checkers::{Bank, Linearizability, Order, Transactions, UnknownInitial};
 use crate::finding::Checker;
 use crate::keyspace::Keyspace;
 use crate::level::Level;
@@ -31,10 +31,15 @@ pub struct CheckSettings {
 }
 
 impl CheckSettings {
-    /// Wraps `checker` so that it reports no violation that an unknown initial value could explain.
-    pub(crate) fn allowing_unknown_initial(&self, checker: Box<dyn Checker>) -> Box<dyn Checker> {
+    /// Wraps `checker`, which requires `order`, so that it reports no violation that an unknown initial
+    /// value could explain.
+    pub(crate) fn allowing_unknown_initial(
+        &self,
+        order: Order,
+        checker: Box<dyn Checker>,
+    ) -> Box<dyn Checker> {
         if self.is_initial_unknown {
-            Box::new(UnknownInitial::new(checker, self.failed_cas))
+            Box::new(UnknownInitial::new(checker, order, self.failed_cas))
         } else {
             checker
         }

@@ -12,7 +12,7 @@ use super::survey::{Optional, Strength, survey};
 use crate::AnomalyKind;
 use crate::checkers::objects::Report;
 use crate::checkers::{
-    Activity, Convergence, LostWrites, Overdrafts, Pipelines, Resurrection, SetFull,
+    Activity, Convergence, LostWrites, Order, Overdrafts, Pipelines, Resurrection, SetFull,
 };
 use crate::event::Function;
 use crate::finding::Checker;
@@ -86,7 +86,7 @@ impl Selector<'_> {
         let is_pipelined = hints.asks(&pipeline::function())
             && hints.asks_only(&[pipeline::function(), pipeline::observe(), Function::ReadReplica]);
         let mut checkers = if is_pipelined {
-            vec![terms.allowing_unknown_initial(Box::new(Pipelines::new(self.keyspace.clone())))]
+            vec![self.in_real_time(Pipelines::new(self.keyspace.clone()))]
         } else if of_objects.is_empty() {
             let model = terms.model.map_or_else(|| hints.taken(), Taken::For);
             if terms.model.is_none() && of_several_keys(model, hints).is_none() {
@@ -98,9 +98,7 @@ impl Selector<'_> {
         };
         checkers.insert(0, Box::new(activity));
         if hints.asks(&Function::ReadReplica) {
-            checkers.push(
-                terms.allowing_unknown_initial(Box::new(Convergence::new(self.keyspace.clone()))),
-            );
+            checkers.push(self.in_real_time(Convergence::new(self.keyspace.clone())));
         }
         if self.history.faults().iter().any(|fault| fault.begin.is_some()) {
             checkers.push(self.required(Property::Service));
@@ -135,10 +133,7 @@ impl Selector<'_> {
         // `Resurrection` knows no compare-and-set of registers, and linearizability implies it anyway.
         let is_register = model == Taken::For(ModelName::Register);
         if is_siblings || is_register && asks(Function::Delete) && !asks(Function::Cas) {
-            checkers.push(
-                self.terms
-                    .allowing_unknown_initial(Box::new(Resurrection::new(self.keyspace.clone()))),
-            );
+            checkers.push(self.in_real_time(Resurrection::new(self.keyspace.clone())));
         }
         checkers
     }
@@ -147,9 +142,7 @@ impl Selector<'_> {
         match (of_several_keys(model, &self.hints), model) {
             (Some(Property::Bank), _) => {
                 let bank = self.terms.bank(self.keyspace.clone());
-                self.terms.allowing_unknown_initial(Box::new(
-                    bank.where_overdrafts_are(Overdrafts::Unknown),
-                ))
+                self.in_real_time(bank.where_overdrafts_are(Overdrafts::Unknown))
             }
             (Some(level), _) => self.required(level),
             (_, Taken::For(ModelName::Counter)) if self.terms.model.is_none() => self.for_counter(),
@@ -223,16 +216,14 @@ impl Selector<'_> {
             );
             self.lost_writes()
         } else {
-            self.terms.allowing_unknown_initial(Box::new(
-                SetFull::new(self.keyspace.clone()).of_inserts(),
-            ))
+            self.in_real_time(SetFull::new(self.keyspace.clone()).of_inserts())
         };
         optional.push(self.costly(Property::Linearizability).stronger());
         survey(required, optional)
     }
 
     fn lost_writes(&self) -> Box<dyn Checker> {
-        self.terms.allowing_unknown_initial(Box::new(LostWrites::new(self.keyspace.clone())))
+        self.in_real_time(LostWrites::new(self.keyspace.clone()))
     }
 
     fn required(&self, property: Property) -> Box<dyn Checker> {
@@ -265,7 +256,15 @@ impl Selector<'_> {
         terms
     }
 
+    /// Allows for unknown initial values in a checker that respects real time.
+    fn in_real_time(&self, checker: impl Checker + 'static) -> Box<dyn Checker> {
+        self.terms.allowing_unknown_initial(Order::RealTime, Box::new(checker))
+    }
+
     fn build(&self, property: Property, terms: &CheckSettings) -> Box<dyn Checker> {
-        terms.allowing_unknown_initial(property.checker_of(self.keyspace.clone(), 0, terms))
+        terms.allowing_unknown_initial(
+            property.definition().order,
+            property.checker_of(self.keyspace.clone(), 0, terms),
+        )
     }
 }

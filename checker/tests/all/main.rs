@@ -23,6 +23,8 @@ mod foreign;
 #[cfg(test)]
 mod formats;
 #[cfg(test)]
+mod initial_values;
+#[cfg(test)]
 mod judging;
 #[cfg(test)]
 mod keeping;

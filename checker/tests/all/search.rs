@@ -69,7 +69,7 @@ fn by_search(kind: Kind, history: &History) -> (Ways, Option<Vec<u32>>) {
         }
         ModelName::KeyValue => match KeyValue::of(ledger, &entries) {
             Some(model) => ways(&model, ledger, &entries),
-            None => ways(&Text, ledger, &entries),
+            None => ways(&Text::default(), ledger, &entries),
         },
         ModelName::Set => ways(&Set::of(ledger, &entries), ledger, &entries),
         ModelName::Counter => ways(&Counter::default(), ledger, &entries),

@@ -38,7 +38,7 @@ pub(crate) fn first_fault<M: Model>(
     let from_nowhere = |interval: &Interval<M::Call>| {
         let Shown::Values(values) = model.shown(&interval.call) else { return None };
         let late = |value: &Datum| began.get(value).is_none_or(|line| *line > interval.returned);
-        values.into_iter().find(|value| *value != model.initial() && late(value))
+        values.into_iter().find(|value| !model.is_initial(*value) && late(value))
     };
     let certain = intervals.iter().filter(|interval| interval.is_certain());
     let faults = certain.filter_map(|interval| Some((interval, from_nowhere(interval)?)));

@@ -20,8 +20,9 @@ impl Property {
         if !terms.is_initial_unknown || !certificate.accuses() {
             return Some(certificate);
         }
-        let candidates = UnknownInitial::new(self.strict_checker(terms), terms.failed_cas)
-            .explaining_candidates(history);
+        let (checker, order) = (self.strict_checker(terms), self.definition().order);
+        let (_, candidates) =
+            UnknownInitial::new(checker, order, terms.failed_cas).check_with_candidates(history);
         if candidates.is_empty() {
             return Some(certificate);
         }

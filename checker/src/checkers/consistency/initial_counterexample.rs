@@ -5,7 +5,8 @@
 
 use hashbrown::HashMap;
 
-use super::initial_value::{RegisterAccess, UnknownInitial, unnamed_value};
+use super::initial_value::{Evidence, RegisterAccess, UnknownInitial, unnamed_value};
+use crate::algorithms::initial_value::is_known;
 use crate::canonical;
 use crate::event::Function;
 use crate::finding::{Anomaly, Finding, Verdict};
@@ -55,8 +56,7 @@ impl Hypothesis<'_> {
 impl UnknownInitial {
     /// Extends the counterexamples of `finding`, which is about `history`.
     pub(super) fn complete_counterexamples(&self, history: &History, finding: &mut Finding) {
-        // Runs of schism begin with an empty store.
-        if finding.anomalies.is_empty() || !history.phases().is_empty() {
+        if finding.anomalies.is_empty() || is_known(history) {
             return;
         }
         let (ledger, registers) = (history.ledger(), registers(history.ledger()));
@@ -128,10 +128,13 @@ impl UnknownInitial {
         match (finding.verdict(), candidates.first()) {
             (Verdict::Invalid, _) => None,
             (_, Some(candidate)) => {
-                let at =
-                    alone.ledger().entries().iter().position(|it| it.invoked == candidate.read)?;
+                let at = alone
+                    .ledger()
+                    .entries()
+                    .iter()
+                    .position(|it| it.invoked == candidate.reader.invoked)?;
                 let reader = entries[at];
-                if candidate.is_unnamed {
+                if candidate.evidence == Evidence::Mismatch {
                     return Some(unnamed(reader));
                 }
                 Some(Hypothesis {
@@ -198,8 +201,8 @@ impl UnknownInitial {
         explained: Vec<(&'a mut Anomaly, Hypothesis<'_>)>,
     ) -> Vec<&'a mut Anomaly> {
         let ledger = history.ledger();
-        let initial: Vec<_> = explained.iter().map(|(_, it)| (it.reader.key, it.value)).collect();
-        let others = self.checker.check(&history.with_initial(&initial)).anomalies;
+        let initial = explained.iter().map(|(_, it)| (it.reader.key, ledger.value(it.value)));
+        let others = self.checker.check(&history.with_initial(initial)).anomalies;
         let mut by_key = HashMap::new();
         for other in &others {
             for operation in &other.witness {

@@ -1,15 +1,8 @@
-//! Decides whether an unknown initial value of a register can explain a violation.
+//! Decides whether an unknown initial value can explain a violation.
 //!
-//! Histories do not contain what registers held before the first line: nil, or, as in many of
-//! Jepsen's tests, 0. If the user does not say it either, only violations that exist for every
-//! initial value are reported. A register that is invalid with nil is checked again with each value
-//! that it may have begun with. If none of them is valid, the violation stands. If one is, the
-//! verdict is unknown until the user gives the initial value.
-//!
-//! Only an operation that was invoked before any update was acknowledged can have read the initial
-//! value, because in every order the first update comes after that operation. So the values that
-//! such operations read are the candidates. For properties that ignore real time, a later read can
-//! have seen the initial value too, so its value is a candidate if nothing wrote it.
+//! A key that is invalid with nil is checked again with each value that the
+//! [rule](crate::algorithms::initial_value) allows. If none of them is valid, the violation stands. If one
+//! is, the verdict is unknown until the user gives the initial value.
 //!
 //! A failed compare-and-set may show only that the register did *not* hold a value. All values that
 //! no operation names are equivalent, so one of them is a candidate if an early mismatch rules out nil.
@@ -18,8 +11,10 @@
 
 use hashbrown::{HashMap, HashSet};
 
+use super::initial_string;
+use crate::algorithms::initial_value::{Overwrites, is_known};
 use crate::canonical;
-use crate::event::Function;
+use crate::event::{Function, Value};
 use crate::finding::{Anomaly, Checker, Finding, Needs, Verdict};
 use crate::gaps::reason::Reason;
 use crate::histories::prose::{count, of_key, shorten};
@@ -28,44 +23,50 @@ use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey, Text};
 use crate::model::FailedCas;
 
-/// Wraps another checker, for registers whose initial values are unknown.
+/// How a property orders operations.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Order {
+    /// A read may miss an update of another process that was acknowledged before it began.
+    Process,
+    /// A read may not miss such an update.
+    RealTime,
+    /// Each key has one order in real time, which its model accepts.
+    Linearization,
+}
+
+/// Wraps another checker, for keys whose initial values are unknown.
 pub(crate) struct UnknownInitial {
     pub(super) checker: Box<dyn Checker>,
+    order: Order,
     /// Whether the checker concludes from a failed compare-and-set that the value was another.
     pub(super) observes_mismatches: bool,
 }
 
 /// The most values that are tried for a key. Only many clients that began at the same time can
 /// produce so many.
-const CANDIDATES_MAX: usize = 16;
+pub(super) const CANDIDATES_MAX: usize = 16;
 
-/// The checkers under which a read may miss an update that was acknowledged before it began.
-const WITHOUT_REAL_TIME: [&str; 4] =
-    ["causal consistency", "causal convergence", "sequential consistency", "session guarantees"];
-
-/// A possible initial value of a register, with an early operation that read it.
-#[derive(Clone, Copy, Debug)]
+/// A possible initial value of a key, with an operation that may have read it.
+#[derive(Clone)]
 pub(crate) struct Candidate {
-    pub(crate) key: Option<Text>,
-    pub(crate) value: Datum,
-    /// The line on which that operation was invoked, from zero.
-    pub(crate) read: u32,
-    /// When it was invoked, and by which process.
-    began_at: u64,
-    process: u32,
-    /// Whether no operation can have written the value by then.
-    is_unwritten: bool,
-    /// Whether it was invoked before any update was acknowledged.
-    is_early: bool,
-    /// Whether it found only that the value was not nil, so that `value` stands for any unnamed one.
-    pub(super) is_unnamed: bool,
+    pub(super) value: Value,
+    pub(super) reader: Entry,
+    pub(super) evidence: Evidence,
+    /// Whether the reader was acknowledged, and no operation can have written the value by then.
+    pub(super) is_unwritten: bool,
 }
 
-/// The candidates for one key, most likely first.
-struct Candidates {
-    all: Vec<Candidate>,
-    /// The index of the candidate that is being tried.
-    at: usize,
+/// What the reader of a [`Candidate`] found.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Evidence {
+    /// The value, before any update was acknowledged.
+    Early,
+    /// The value, later.
+    Late,
+    /// A string or a list that begins with the value.
+    Prefix,
+    /// Only that the value was not nil. The candidate stands for all values that no operation names.
+    Mismatch,
 }
 
 /// The value that an operation read from its register, and the value that it left there, if it
@@ -82,13 +83,14 @@ impl RegisterAccess<'_> {
     /// Returns `None` if a register has no such operation.
     pub(super) fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<RegisterAccess<'l>> {
         let pair = ledger.words().members(entry.argument);
+        let is_list = |value: Datum| matches!(value, Datum::List(_));
         let (found, written) = match ledger.function(entry) {
             Function::Read | Function::Write | Function::Delete | Function::Cas
                 if ledger.was_declined(entry) =>
             {
                 (None, None)
             }
-            Function::ReadReplica => (None, None),
+            Function::ReadReplica => (entry.replied().filter(|it| !is_list(*it)), None),
             Function::Read => (entry.replied(), None),
             Function::Write => (None, Some(entry.argument)),
             Function::Delete => (None, Some(Datum::Nil)),
@@ -96,7 +98,6 @@ impl RegisterAccess<'_> {
             Function::Cas => (pair?.first().copied(), pair?.get(1).copied()),
             _ => return None,
         };
-        let is_list = |value: Datum| matches!(value, Datum::List(_));
         let is_mismatch = *ledger.function(entry) == Function::Cas && ledger.was_declined(entry);
         let mismatch = pair.filter(|_| is_mismatch).and_then(<[Datum]>::first).copied();
         (!found.is_some_and(is_list)).then_some(RegisterAccess { entry, found, written, mismatch })
@@ -112,148 +113,47 @@ pub(super) fn unnamed_value<'l>(accesses: impl Iterator<Item = RegisterAccess<'l
     (0..=i64::MAX).map(Datum::Int).find(|it| !named.contains(it)).expect("histories are finite")
 }
 
-impl Candidates {
-    /// Collects candidates for the keys in which `checker` has found `anomalies`.
-    fn all(history: &History, wrapper: &UnknownInitial, anomalies: &[Anomaly]) -> Vec<Candidates> {
-        // Runs of schism begin with an empty store. They are recognised by their phases.
-        if !history.phases().is_empty() {
-            return Vec::new();
-        }
-        let ledger = history.ledger();
-        let keys = ledger.by_key(&Keyspace::all());
-        let broken = broken_keys(ledger, anomalies);
-        let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
-        let candidates = |of: &OfKey| {
-            let anomaly = by_key.get(&of.key.map(|key| ledger.words().str(key)));
-            let useful =
-                anomaly.and_then(|it| explaining_values(&*wrapper.checker, ledger, of, it));
-            if useful.as_ref().is_some_and(HashSet::is_empty) {
-                return None;
-            }
-            Candidates::of(ledger, of, wrapper, |value| {
-                useful.as_ref().is_none_or(|it| it.contains(value))
-            })
-        };
-        keys.iter().filter(|of| broken.contains(&of.key)).filter_map(candidates).collect()
-    }
-
-    fn of(
-        ledger: &Ledger,
-        of: &OfKey,
-        wrapper: &UnknownInitial,
-        is_useful: impl Fn(&Datum) -> bool,
-    ) -> Option<Candidates> {
-        let ignores_real_time = WITHOUT_REAL_TIME.contains(&wrapper.name());
-        let accesses =
-            of.entries.iter().map(|number| RegisterAccess::of(ledger, ledger.entry(*number)));
-        let accesses = accesses.collect::<Option<Vec<RegisterAccess<'_>>>>()?;
-        let updates = || accesses.iter().filter(|access| access.written.is_some());
-        let first_ack = updates().filter_map(|access| access.entry.returned()).min();
-        let written: HashSet<Datum> = updates().filter_map(|access| access.written).collect();
-        let is_early = |entry: &Entry| first_ack.is_none_or(|line| entry.invoked < line);
-        let early_value = |access: &RegisterAccess<'_>| {
-            let is_early = is_early(access.entry);
-            let is_unwritten =
-                |value: &Datum| !written.contains(value) && !matches!(value, Datum::List(_));
-            match ledger.function(access.entry) {
-                Function::ReadReplica => {
-                    access.entry.replied().filter(|it| is_early && is_unwritten(it))
-                }
-                _ => access.found.filter(|it| is_early || ignores_real_time && is_unwritten(it)),
-            }
-        };
-        let mut found: Vec<(Datum, &Entry)> = accesses
-            .iter()
-            .filter_map(|access| Some((early_value(access)?, access.entry)))
-            .filter(|(value, _)| !value.is_nil() && is_useful(value))
-            .collect();
-        let mut began = HashMap::<Datum, u32>::new();
-        let last = found.iter().map(|(_, entry)| entry.completed).max().unwrap_or(0);
-        for access in updates().take_while(|access| access.entry.invoked < last) {
-            began.entry(access.written?).or_insert(access.entry.invoked);
-        }
-        // A value that no operation can have written by then is more likely the initial one than a
-        // value whose write had begun.
-        let may_be_written = |value: &Datum, entry: &Entry| {
-            began.get(value).is_some_and(|line| *line < entry.completed)
-        };
-        found.sort_by_key(|(value, entry)| (may_be_written(value, entry), entry.completed));
-        let mut seen = HashSet::new();
-        let candidate = |value: Datum, entry: &Entry, is_unnamed: bool| {
-            let is_unwritten = !is_unnamed && entry.is_ok() && !may_be_written(&value, entry);
-            let Entry { invoked: read, began_at, process, .. } = *entry;
-            let (key, is_early) = (of.key, is_early(entry));
-            Candidate { key, value, read, began_at, process, is_unwritten, is_early, is_unnamed }
-        };
-        let rules_out_nil = |access: &&RegisterAccess<'_>| {
-            wrapper.observes_mismatches
-                && access.mismatch == Some(Datum::Nil)
-                && is_early(access.entry)
-        };
-        let mismatch = accesses.iter().find(rules_out_nil).map(|access| access.entry);
-        let unnamed =
-            mismatch.map(|entry| candidate(unnamed_value(accesses.into_iter()), entry, true));
-        let all: Vec<Candidate> = found
-            .into_iter()
-            .filter(|(value, _)| seen.insert(*value))
-            .take(CANDIDATES_MAX)
-            .map(|(value, entry)| candidate(value, entry, false))
-            .chain(unnamed.filter(|it| is_useful(&it.value)))
-            .collect();
-        (!all.is_empty()).then_some(Candidates { all, at: 0 })
-    }
-
-    fn current(&self) -> Candidate {
-        self.all[self.at]
-    }
-
-    /// Moves to the next candidate. Returns false if there is none.
-    fn advance(&mut self) -> bool {
-        let has_next = self.at + 1 < self.all.len();
-        self.at += usize::from(has_next);
-        has_next
-    }
-}
-
 impl Candidate {
     /// Whether `anomalies` contain the read that this candidate should explain.
-    pub(crate) fn is_refuted(&self, anomalies: &[Anomaly]) -> bool {
+    fn is_refuted(&self, anomalies: &[Anomaly]) -> bool {
         let mut members = anomalies.iter().flat_map(|anomaly| &anomaly.witness);
-        members.any(|operation| operation.invoked == self.read as usize)
+        members.any(|operation| operation.invoked == self.reader.invoked as usize)
     }
 
     /// Returns `history` with the initial values of `candidates`.
     pub(crate) fn applied(candidates: &[Candidate], history: &History) -> History {
-        let initial: Vec<_> =
-            candidates.iter().map(|candidate| (candidate.key, candidate.value)).collect();
-        history.with_initial(&initial)
+        history.with_initial(candidates.iter().map(|it| (it.reader.key, it.value.clone())))
     }
 
-    /// Describes the candidates: `possible initial value: x: line 1 found 0 before any update was
-    /// acknowledged: …`.
+    /// Describes the first of `candidates`, and how to pass it.
     pub(crate) fn describe(candidates: &[Candidate], ledger: &Ledger) -> String {
-        let Some(first) = candidates.first() else { return String::new() };
-        let value = shorten(&ledger.value(first.value));
+        let Some(Candidate { value, reader, evidence, .. }) = candidates.first() else {
+            return String::new();
+        };
+        let (value, began_at) = (shorten(value), reader.began_at);
         // Where events have no times, the number of the line stands for it.
         let when = if ledger.is_untimed() {
-            format!("line {}", first.began_at)
+            format!("line {began_at}")
         } else {
-            format!("{}.{:03} ms", first.began_at / 1_000_000, first.began_at / 1000 % 1000)
+            format!("{}.{:03} ms", began_at / 1_000_000, began_at / 1000 % 1000)
         };
-        let why = if first.is_early {
-            " before any update was acknowledged"
-        } else {
-            ", which no operation wrote"
+        let early = "before any update was acknowledged";
+        let found = match evidence {
+            Evidence::Early => format!("{value} ({when}) {early}"),
+            Evidence::Late => format!("{value} ({when}), which no operation had written"),
+            Evidence::Prefix => format!("the prefix {value} ({when}), which nothing had replaced"),
+            Evidence::Mismatch => format!("a value other than nil ({when}) {early}"),
         };
-        let found = if first.is_unnamed { "a value other than nil" } else { &value };
-        let read = format!("process {} found {found} ({when}){why}", first.process);
+        let read = format!("process {} found {found}", reader.process);
         // Quotes the value for a shell, which would otherwise remove quotes that belong to the
         // value.
         let is_plain = value.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');
         let value = if is_plain { value } else { format!("'{}'", value.replace('\'', r"'\''")) };
-        let option =
-            if first.is_unnamed { "it with --initial" } else { &format!("--initial {value}") };
-        let key = first.key.map_or("", |key| ledger.words().str(key));
+        let option = if *evidence == Evidence::Mismatch {
+            "it with --initial"
+        } else {
+            &format!("--initial {value}")
+        };
         let more = match candidates.len() - 1 {
             0 => String::new(),
             more => format!("; likewise for {}", count(more, "other key")),
@@ -261,7 +161,7 @@ impl Candidate {
         format!(
             "possible initial value: {}: if it is the initial value, pass {option}, and \
              if there was none, --initial nil{more}",
-            of_key(key, &read)
+            of_key(ledger.key(reader), &read)
         )
     }
 }
@@ -278,7 +178,7 @@ fn explaining_values(
     of: &OfKey,
     anomaly: &Anomaly,
 ) -> Option<HashSet<Datum>> {
-    if checker.name() != super::linearizability::NAME || anomaly.witness.len() > CANDIDATES_MAX {
+    if anomaly.witness.len() > CANDIDATES_MAX {
         return None;
     }
     let lines: Vec<u32> = anomaly.witness.iter().map(|it| it.invoked as u32).collect();
@@ -314,77 +214,111 @@ fn broken_keys(ledger: &Ledger, anomalies: &[Anomaly]) -> HashSet<Option<Text>> 
 }
 
 impl UnknownInitial {
-    /// Wraps `checker`, which was built with `failed_cas`.
-    pub(crate) fn new(checker: Box<dyn Checker>, failed_cas: FailedCas) -> UnknownInitial {
-        let observes_mismatches = failed_cas == FailedCas::ObservedDifference
-            && checker.name() == super::linearizability::NAME;
-        UnknownInitial { checker, observes_mismatches }
+    /// Wraps `checker`, which requires `order` and was built with `failed_cas`.
+    pub(crate) fn new(checker: Box<dyn Checker>, order: Order, failed_cas: FailedCas) -> Self {
+        let observes_mismatches =
+            failed_cas == FailedCas::ObservedDifference && order == Order::Linearization;
+        UnknownInitial { checker, order, observes_mismatches }
     }
 
-    /// Returns the finding for `history` with the combination of candidates that explains most keys.
-    fn try_all(&self, candidates: &mut [Candidates], history: &History) -> Finding {
+    /// Returns the candidates of each key that has some, and one of `anomalies`.
+    fn candidates(&self, ledger: &Ledger, anomalies: &[Anomaly]) -> Vec<Vec<Candidate>> {
+        let broken = broken_keys(ledger, anomalies);
+        let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
+        let is_linear = self.order == Order::Linearization;
+        let has_strings = is_linear && ledger.functions().contains(&Function::Append);
+        let candidates = |of: &OfKey| {
+            let anomaly = by_key.get(&of.key.map(|key| ledger.words().str(key)));
+            let anomaly = anomaly.filter(|_| is_linear);
+            let useful = anomaly.and_then(|it| explaining_values(&*self.checker, ledger, of, it));
+            if useful.as_ref().is_some_and(HashSet::is_empty) {
+                return None;
+            }
+            self.of_register(ledger, of, |it| useful.as_ref().is_none_or(|all| all.contains(it)))
+                .or_else(|| has_strings.then(|| initial_string::candidates(ledger, of)))
+                .filter(|all| !all.is_empty())
+        };
+        let keys = ledger.by_key(&Keyspace::all());
+        keys.iter().filter(|of| broken.contains(&of.key)).filter_map(candidates).collect()
+    }
+
+    /// Returns the useful candidates of the key `of`, most likely first, or `None` if it is no register.
+    fn of_register(
+        &self,
+        ledger: &Ledger,
+        of: &OfKey,
+        is_useful: impl Fn(&Datum) -> bool,
+    ) -> Option<Vec<Candidate>> {
+        let accesses = of.entries.iter().map(|it| RegisterAccess::of(ledger, ledger.entry(*it)));
+        let accesses: Vec<_> = accesses.collect::<Option<_>>()?;
+        let writes = accesses.iter().filter_map(|it| Some((it.written?, it.entry)));
+        let writes = Overwrites::of(ledger, writes);
+        let mut reads: Vec<_> = (accesses.iter().filter_map(|it| Some((it.found?, it.entry))))
+            .filter(|(value, _)| !value.is_nil() && is_useful(value))
+            .filter(|(value, it)| writes.allow_initial(*value, it, self.order != Order::Process))
+            .collect();
+        reads.sort_by_key(|(value, reader)| (writes.explain(*value, reader), reader.completed));
+        let mut seen = HashSet::new();
+        reads.retain(|(value, _)| seen.len() < CANDIDATES_MAX && seen.insert(*value));
+        let named = reads.into_iter().map(|(value, reader)| Candidate {
+            value: ledger.value(value),
+            reader: *reader,
+            evidence: if writes.is_early(reader) { Evidence::Early } else { Evidence::Late },
+            is_unwritten: reader.is_ok() && !writes.explain(value, reader),
+        });
+        let mut mismatches = accesses.iter().filter(|it| it.mismatch == Some(Datum::Nil));
+        let mismatch = mismatches.find(|it| self.observes_mismatches && writes.is_early(it.entry));
+        let unnamed = mismatch.map(|it| *it.entry).and_then(|reader| {
+            let value = ledger.value(Some(unnamed_value(accesses.into_iter())).filter(is_useful)?);
+            Some(Candidate { value, reader, evidence: Evidence::Mismatch, is_unwritten: false })
+        });
+        Some(named.chain(unnamed).collect())
+    }
+
+    /// Returns for each key the candidate that explains it, or else its first, and the finding with those.
+    fn try_all(&self, all: &[Vec<Candidate>], history: &History) -> (Vec<Candidate>, Finding) {
+        let mut failures = vec![0; all.len()];
         loop {
-            let current: Vec<Candidate> = candidates.iter().map(Candidates::current).collect();
-            let finding = self.checker.check(&Candidate::applied(&current, history));
-            let broken = broken_keys(history.ledger(), &finding.anomalies);
-            let open = candidates.iter_mut().filter(|it| broken.contains(&it.current().key));
-            // All keys move to their next candidate in the same round, so that the number of rounds
-            // does not grow with the number of keys.
-            if open.filter_map(|it| it.advance().then_some(())).count() == 0 {
-                return finding;
+            let chosen = all.iter().zip(&failures).map(|(own, at)| own[at % own.len()].clone());
+            let chosen: Vec<Candidate> = chosen.collect();
+            let finding = self.checker.check(&Candidate::applied(&chosen, history));
+            let (broken, mut is_done) = (broken_keys(history.ledger(), &finding.anomalies), true);
+            // All keys move on in the same round, so that the rounds do not grow with the keys.
+            for (own, at) in all.iter().zip(&mut failures).filter(|(own, _)| own.len() > 1) {
+                if *at < own.len() && broken.contains(&own[0].reader.key) {
+                    (*at, is_done) = (*at + 1, false);
+                }
+            }
+            if is_done {
+                return (chosen, finding);
             }
         }
     }
 
-    /// Returns possible initial values of the keys that are invalid only if they began with nil.
-    pub(crate) fn explaining_candidates(&self, history: &History) -> Vec<Candidate> {
-        self.check_with_candidates(history).1
-    }
-
     /// Returns the finding, and the candidates that it depends on.
-    pub(super) fn check_with_candidates(&self, history: &History) -> (Finding, Vec<Candidate>) {
-        let strict = self.checker.check(history);
-        if strict.verdict() != Verdict::Invalid {
+    pub(crate) fn check_with_candidates(&self, history: &History) -> (Finding, Vec<Candidate>) {
+        let (strict, ledger) = (self.checker.check(history), history.ledger());
+        let is_doubtful = strict.verdict() == Verdict::Invalid && !is_known(history);
+        let all = if is_doubtful { self.candidates(ledger, &strict.anomalies) } else { Vec::new() };
+        if all.is_empty() {
             return (strict, Vec::new());
         }
-        let ledger = history.ledger();
-        let mut candidates = Candidates::all(history, self, &strict.anomalies);
-        if candidates.is_empty() {
-            return (strict, Vec::new());
-        }
-        let mut again = self.try_all(&mut candidates, history);
-        // A key that no value explains is checked with its most likely candidate, unless that candidate
-        // itself is part of the anomaly.
+        let (mut kept, mut again) = self.try_all(&all, history);
+        // A key that no value explains keeps its most likely one, unless its read is part of the anomaly.
         let broken = broken_keys(ledger, &again.anomalies);
-        let stuck =
-            candidates.iter_mut().filter(|it| broken.contains(&it.current().key) && it.at > 0);
-        if stuck.map(|it| it.at = 0).count() > 0 {
-            let current: Vec<Candidate> = candidates.iter().map(Candidates::current).collect();
-            again = self.checker.check(&Candidate::applied(&current, history));
-        }
-        let broken = broken_keys(ledger, &again.anomalies);
-        let is_kept = |candidate: &Candidate| {
-            !broken.contains(&candidate.key)
-                || candidate.is_unwritten && !candidate.is_refuted(&again.anomalies)
-        };
-        let (kept, refuted): (Vec<Candidate>, Vec<Candidate>) =
-            candidates.iter().map(Candidates::current).partition(is_kept);
-        // Violations that exist in any case are reported from the strict check, which names them
-        // best: as values that no operation wrote.
+        kept.retain(|it| {
+            !broken.contains(&it.reader.key) || it.is_unwritten && !it.is_refuted(&again.anomalies)
+        });
+        // The strict check names the other violations best: as values that no operation wrote.
         if kept.is_empty() {
             return (strict, kept);
         }
-        if !refuted.is_empty() {
+        if kept.len() < all.len() {
             again = self.checker.check(&Candidate::applied(&kept, history));
         }
         let description = Candidate::describe(&kept, ledger);
-
-        let summary = format!("{description}; then {}", again.summary);
-        (
-            Finding { summary, ..again }
-                .with_undecided([Reason::InitialValue.because(description)]),
-            kept,
-        )
+        let again = Finding { summary: format!("{description}; then {}", again.summary), ..again };
+        (again.with_undecided([Reason::InitialValue.because(description)]), kept)
     }
 }
 

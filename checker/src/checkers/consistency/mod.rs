@@ -3,6 +3,7 @@
 pub(super) mod bank;
 pub(super) mod causal;
 mod initial_counterexample;
+mod initial_string;
 pub(super) mod initial_value;
 pub(super) mod linearizability;
 pub(super) mod pipelines;

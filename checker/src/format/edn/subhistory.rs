@@ -88,7 +88,7 @@ impl Nothing {
     fn of(history: &History, key: Option<&str>) -> Nothing {
         let (mut used, mut process) = (HashSet::new(), 0);
         let (mut is_register, mut is_updated, mut is_needed) = (true, false, false);
-        let mut is_counter = false;
+        let (mut is_counter, mut has_appends) = (false, false);
         for event in of_key(history, key) {
             let Process::Client(client) = event.process else { continue };
             process = process.max(client.saturating_add(1));
@@ -105,6 +105,7 @@ impl Nothing {
                 }
                 Function::Write | Function::Cas => is_updated = true,
                 Function::Add => (is_register, is_counter) = (false, true),
+                Function::Append => (is_register, has_appends) = (false, true),
                 Function::Delete => (is_updated, is_needed) = (true, true),
                 _ => is_register = false,
             }
@@ -116,6 +117,9 @@ impl Nothing {
         let number = number.filter(|_| is_register && is_needed);
         let first = match number {
             _ if is_register && !is_empty => Some((Function::Write, initial)),
+            _ if has_appends && matches!(initial, Value::Text(_)) => {
+                Some((Function::Write, initial))
+            }
             _ if is_counter && !is_empty => Some((Function::Add, initial)),
             number => number.map(|number| (Function::Write, Value::Int(number))),
         };

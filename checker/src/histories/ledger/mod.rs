@@ -172,9 +172,10 @@ impl Ledger {
         Some(())
     }
 
-    /// Sets what the register `key` held before the first line.
-    pub(crate) fn begin_key_with(&mut self, key: Option<Text>, value: Datum) {
-        self.initial.of_key.insert(key, value);
+    /// Sets what the register `key` held before the first line. Returns `None` for a note.
+    pub(crate) fn begin_key_with(&mut self, key: Option<Text>, value: &Value) -> Option<()> {
+        self.initial.of_key.insert(key, self.words.datum(value)?);
+        Some(())
     }
 
     /// Returns every key, ascending; the empty name stands for operations without one.

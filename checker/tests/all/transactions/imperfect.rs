@@ -166,6 +166,23 @@ fn an_unknown_write_may_have_written_a_value_that_others_write_too() {
 }
 
 #[test]
+#[rustfmt::skip]
+fn a_late_read_of_a_discarded_value_may_be_stale_if_that_write_cannot_explain_every_read() {
+    let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
+    let serializable = Property::Isolation(level("serializable")).checker(&terms);
+    let cases: [&[&str]; 4] = [
+        &["wx2", "|", "gx1", "|", "fail wx1"],
+        &["wx2", "|", "gx1", "|", "wx1 wx3"],
+        &["gy1", "wx2", "|", "fail wx1", "|", "gx1"],
+        &["gy1", "wx1 wx2", "|", "gx1", "|", "wy1"],
+    ];
+    for history in cases.map(history) {
+        assert_eq!(serializable.check(&history).reasons(), [Reason::InitialValue], "{history:?}");
+        assert_eq!((serializable.check(&history).verdict(), verdict(&history)), (Unknown, Invalid));
+    }
+}
+
+#[test]
 fn a_late_read_of_zero_may_see_the_initial_state_if_real_time_does_not_count() {
     let history = history(&["wx1", "|", "gx1 wx0 wx2", "|", "gx0"]);
     let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };

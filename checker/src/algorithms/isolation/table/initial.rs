@@ -1,47 +1,61 @@
-//! Infers what registers may have held before the history began.
+//! Applies the [rule for unknown initial values](crate::algorithms::initial_value) to transactions.
 //!
-//! A value that is read and never written is the initial one, or else garbage. A value that is also written
-//! may still be the initial one. There are three signs of that, and it takes two, because each alone is
-//! also part of ordinary anomalies:
-//!
-//! - a read of it began before any write of the key was acknowledged;
-//! - that read ended before any write of the value began;
-//! - the value is 0, some key evidently began with a value, or an unknown operation came first.
-//!
-//! A failed or intermediate write installs no version, so it counts only if no other write has the value.
-//! A read of such a *discarded* value is G1a or G1b unless the value is the initial one, and the first sign
-//! suffices to doubt that anomaly. It says nothing about other keys, and only one value of a key gets this
-//! doubt. Later reads get none, because every aborted read would then be unknown unless its key is also
-//! read as empty.
+//! One table serves all levels, so the rule ignores real time here. Ordinary anomalies satisfy it too: an
+//! aborted read looks like a stale read of the initial value. So a read is attributed to any write of its
+//! value that had begun, even a failed or intermediate one, unless the value is a *default*: 0, or a value
+//! that some key held before any write of it began. An early read is also doubted if some key evidently began
+//! with a value, or if it is the key's first read of a discarded write.
 
-use hashbrown::HashMap;
+use std::cell::LazyCell;
+
+use hashbrown::HashSet;
 use rayon::prelude::*;
-use smallvec::SmallVec;
 
-use super::{Access, Key, Table, Txn, Unwritten};
+use super::{Access, Key, Table, Unwritten};
+use crate::algorithms::initial_value::Overwrites;
 use crate::gaps::reason::Reason;
 use crate::histories::prose::steps::shown;
 use crate::ledger::Datum;
 
+/// The best explanation, other than the initial value, for a read that the rule allows.
+#[derive(Clone, Copy, PartialEq)]
+enum Source {
+    Installed,
+    Discarded { is_early: bool },
+    None { is_written: bool },
+}
+
 /// Sets the initial values of the registers of `table` that are not known to begin with the given one.
 pub(super) fn infer(table: &mut Table<'_>) {
     let mut keys = std::mem::take(&mut table.keys);
-    let candidates: Vec<_> = keys.par_iter_mut().map(|key| candidates(table, key)).collect();
-    let is_preloaded = keys.iter().any(|key| key.initial != table.ledger.initial(None))
-        || candidates.iter().flatten().any(|(_, signs)| *signs == 2);
+    let candidates: Vec<_> = keys.par_iter().map(|key| candidates(table, key)).collect();
+    let unexplained = candidates.iter().flatten().filter(|it| matches!(it.1, Source::None { .. }));
+    let defaults: HashSet<Datum> = unexplained.map(|(value, _)| *value).collect();
     for (key, candidates) in keys.iter_mut().zip(candidates) {
-        let is_preloaded = is_preloaded || key.unwritten == Unwritten::Elsewhere;
-        let values = candidates.into_iter().map(|(value, _)| value);
-        key.maybe_initial.extend(values.filter(|value| is_preloaded || *value == Datum::Int(0)));
+        let first = |source| candidates.iter().find(|it| it.1 == source).map(|it| it.0);
+        if let Some(value) = first(Source::None { is_written: false }) {
+            let text = shown(&table.ledger.value(value));
+            key.initial = value;
+            key.doubt.get_or_insert(Reason::InitialValue.because(format!(
+                "it held {text}, which no transaction wrote; pass --initial {text} if all keys started with that value"
+            )));
+            continue;
+        }
+        let is_preloaded = !defaults.is_empty() || key.unwritten == Unwritten::Elsewhere;
+        let doubted = candidates.iter().filter(|(value, source)| {
+            let is_default = *value == Datum::Int(0) || defaults.contains(value);
+            is_default || is_preloaded && *source == Source::Installed
+        });
+        key.maybe_initial
+            .extend(doubted.map(|it| it.0).chain(first(Source::Discarded { is_early: true })));
         key.maybe_initial.sort_unstable();
         key.maybe_initial.dedup();
     }
     table.keys = keys;
 }
 
-/// Sets the initial value of `key` if a read shows it. Otherwise records a discarded value that may be the
-/// initial one, and returns the values with any of the first two signs, each with their number.
-fn candidates(table: &Table<'_>, key: &mut Key) -> Vec<(Datum, u8)> {
+/// Returns the values that `key` may have begun with.
+fn candidates(table: &Table<'_>, key: &Key) -> Vec<(Datum, Source)> {
     let is_given = |access: &&Access| access.value == key.initial;
     let mut given = key.accesses.iter().filter(is_given).filter(|it| !table.has_failed(it.txn));
     if key.is_list
@@ -50,49 +64,21 @@ fn candidates(table: &Table<'_>, key: &mut Key) -> Vec<(Datum, u8)> {
     {
         return Vec::new();
     }
-    let updates = key.accesses.iter().filter(|access| access.is_write());
-    let installed = writers_by_value(key.installed_writes(table));
-    let discarded =
-        writers_by_value(updates.clone().filter(|it| !installed.contains_key(&it.value)));
-    let writers = |value: &Datum| installed.get(value).or_else(|| discarded.get(value));
-    let reads =
-        || key.by_transaction().flat_map(|steps| steps.iter().take_while(|it| !it.is_write()));
-    let unwritten = reads().map(|read| read.value).find(|value| writers(value).is_none());
-    if let Some(value) = unwritten {
-        let text = shown(&table.ledger.value(value));
-        key.initial = value;
-        key.doubt.get_or_insert(Reason::InitialValue.because(format!(
-            "it held {text}, which no transaction wrote; pass --initial {text} if all keys started with that value"
-        )));
-        return Vec::new();
-    }
-    let settled = updates.clone().filter_map(|write| table.entry(write.txn).returned()).min();
-    let signs = |read: &Access| {
-        let (reader, is_timed) = (table.entry(read.txn), table.has_real_time());
-        let is_early = !is_timed || settled.is_none_or(|line| reader.invoked < line);
-        let writer = writers(&read.value).into_iter().flatten().find(|txn| **txn != read.txn);
-        let is_premature = writer.is_none_or(|txn| is_timed && reader.precedes(table.entry(*txn)));
-        // Without real time, a late read may see the initial state too.
-        let is_unexplained_zero =
-            read.value == Datum::Int(0) && discarded.contains_key(&read.value);
-        (read.value, (u8::from(is_early) + u8::from(is_premature)).max(is_unexplained_zero.into()))
+    let writes = || key.accesses.iter().filter(|it| it.is_write());
+    let with_entry = |access: &Access| (access.value, table.entry(access.txn));
+    let installed = Overwrites::of(table.ledger, key.installed_writes(table).map(with_entry));
+    let attempted = LazyCell::new(|| Overwrites::of(table.ledger, writes().map(with_entry)));
+    let reads = key.by_transaction().flat_map(|all| all.iter().take_while(|it| !it.is_write()));
+    let reads = reads.map(with_entry).filter(|(value, _)| *value != key.initial);
+    let source = |value, reader| {
+        if installed.explain(value, reader) {
+            Source::Installed
+        } else if attempted.explain(value, reader) {
+            Source::Discarded { is_early: installed.is_early(reader) }
+        } else {
+            Source::None { is_written: attempted.contain(value) }
+        }
     };
-    let others = || reads().filter(|read| read.value != key.initial);
-    let candidates = others().map(signs).filter(|(_, signs)| *signs > 0).collect();
-    let doubted = others()
-        .find(|read| discarded.contains_key(&read.value))
-        .filter(|read| updates.clone().all(|it| table.client_order(it.txn, read.txn).is_none()))
-        .map(|read| read.value);
-    key.maybe_initial.extend(doubted);
-    candidates
-}
-
-fn writers_by_value<'a>(
-    writes: impl Iterator<Item = &'a Access>,
-) -> HashMap<Datum, SmallVec<Txn, 2>> {
-    let mut by_value = HashMap::<_, SmallVec<_, 2>>::new();
-    for write in writes {
-        by_value.entry(write.value).or_default().push(write.txn);
-    }
-    by_value
+    let allowed = reads.filter(|(value, reader)| installed.allow_initial(*value, reader, false));
+    allowed.map(|(value, reader)| (value, source(value, reader))).collect()
 }

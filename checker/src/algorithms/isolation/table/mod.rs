@@ -15,6 +15,7 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 
 use super::step::{Action, StepParser};
+use crate::algorithms::initial_value;
 use crate::gaps::reason::Undecided;
 use crate::history::History;
 use crate::ledger::{Datum, Ended, Entry, Ledger, Text};
@@ -38,9 +39,8 @@ pub(crate) enum Unwritten {
 impl Unwritten {
     /// Returns the explanation for `history`, whose initial values the user may not have stated.
     pub(crate) fn of(history: &History, is_initial_unknown: bool) -> Unwritten {
-        // Runs of schism begin with an empty store. They are recognised by their phases.
-        let is_implied = !history.phases().is_empty() || !history.ledger().initial(None).is_nil();
-        if is_initial_unknown && !is_implied { Unwritten::MaybeInitial } else { Unwritten::Garbage }
+        let is_known = !is_initial_unknown || initial_value::is_known(history);
+        if is_known { Unwritten::Garbage } else { Unwritten::MaybeInitial }
     }
 }
 

@@ -13,7 +13,7 @@ use hashbrown::HashMap;
 
 use crate::ledger::Datum;
 use crate::model::texts::EMPTY;
-use crate::model::{KeyValue, Register, key_value, register};
+use crate::model::{KeyValue, Model, Register, key_value, register};
 use crate::search::Interval;
 
 /// Number of a state.
@@ -94,7 +94,7 @@ impl Accesses {
     pub(crate) fn of_key_value(model: &KeyValue, calls: &[Interval<key_value::Call>]) -> Accesses {
         use key_value::Call;
         let mut numbers = Numbers::default();
-        let (initial, mut labels) = (1, vec![UNSEEN, numbers.of(Datum::Nil)]);
+        let (empty, mut labels) = (1, vec![UNSEEN, numbers.of(Datum::Nil)]);
         let mut parents = vec![UNSEEN; 2];
         // For each piece, its last position in the tree, and whether that is the only one.
         let mut positions = HashMap::<Datum, (State, bool)>::new();
@@ -109,7 +109,7 @@ impl Accesses {
         parents.push(UNSEEN);
         let access = |interval: &Interval<Call>| match interval.call {
             Call::Get(node) => Access::Read(node.checked_add(1).unwrap_or(unwritten)),
-            Call::Delete => Access::Write(initial),
+            Call::Delete => Access::Write(empty),
             Call::Put(piece) => {
                 Access::Write(model.texts().child(EMPTY, piece).checked_add(1).unwrap_or(UNSEEN))
             }
@@ -122,6 +122,6 @@ impl Accesses {
             },
         };
         let all = calls.iter().map(access).collect();
-        Accesses { all, initial, labels, parents }
+        Accesses { all, initial: model.init() + 1, labels, parents }
     }
 }

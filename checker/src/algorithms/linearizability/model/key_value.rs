@@ -23,10 +23,12 @@ use crate::model::interval::Interval;
 use crate::model::texts::{EMPTY, Node, Pieces, Texts, UNREAD};
 use crate::model::{Model, Shown, no_such};
 
-/// A key of a key-value store, initially empty.
+/// A key of a key-value store, which begins with its [initial value](Ledger::initial).
 #[derive(Clone, Debug)]
 pub struct KeyValue {
     texts: Arc<Texts>,
+    /// The node of the initial value.
+    initial: Node,
     /// The node of each reply in the tree.
     places: Arc<HashMap<Datum, Node>>,
     written: Arc<Written>,
@@ -34,8 +36,10 @@ pub struct KeyValue {
 
 #[derive(Debug, Default)]
 struct Written {
-    /// How often each piece was written.
+    /// How often each piece was written, or is in the initial value.
     times: HashMap<Datum, u32>,
+    /// The pieces of the initial value.
+    initial: HashSet<Datum>,
     /// Pieces written by puts, and pieces written by appends. A piece can be in both.
     put: HashSet<Datum>,
     appended: HashSet<Datum>,
@@ -58,9 +62,10 @@ pub enum Call {
 
 impl KeyValue {
     /// Returns the model of the key that `entries` operate on, or `None` if a text cannot be split
-    /// into pieces unambiguously.
+    /// into pieces unambiguously. *Requires* that the initial value [fits](KeyValue::fits_initial).
     pub fn of(ledger: &Ledger, entries: &[u32]) -> Option<KeyValue> {
-        let written = Written::of(ledger, entries);
+        let initial = initial_pieces(ledger, entries);
+        let written = Written::of(ledger, entries, &initial);
         let replies: BTreeSet<Datum> = entries
             .iter()
             .map(|number| ledger.entry(*number))
@@ -85,10 +90,24 @@ impl KeyValue {
             places.extend(ledger.words().find(text).map(|text| (Datum::Text(text), node)));
         }
         Some(KeyValue {
+            initial: texts.path(&initial),
             texts: Arc::new(texts),
             places: Arc::new(places),
             written: Arc::new(written),
         })
+    }
+
+    /// Whether the key that `entries` operate on can hold its initial value: that contains no nil, and
+    /// only strings if a read returns a string.
+    pub(crate) fn fits_initial(ledger: &Ledger, entries: &[u32]) -> bool {
+        let is_text = |value: Datum| matches!(value, Datum::Text(_));
+        let is_text_read = |entry: &Entry| {
+            *ledger.function(entry) == Function::Read && entry.replied().is_some_and(is_text)
+        };
+        let initial = initial_pieces(ledger, entries);
+        !initial.contains(&Datum::Nil)
+            && (initial.into_iter().all(is_text)
+                || !entries.iter().any(|number| is_text_read(ledger.entry(*number))))
     }
 
     /// Returns the pieces of the value at `node`, or `None` for a value that no operation can have
@@ -129,9 +148,21 @@ impl KeyValue {
     }
 }
 
+/// Returns the pieces that the key of `entries` begins with: the members of a list, or else the value.
+pub(super) fn initial_pieces(ledger: &Ledger, entries: &[u32]) -> Vec<Datum> {
+    match ledger.initial(entries.first().and_then(|number| ledger.entry(*number).key)) {
+        Datum::Text(text) if ledger.words().str(text).is_empty() => Vec::new(),
+        value => ledger.words().members(value).map_or_else(|| vec![value], <[Datum]>::to_vec),
+    }
+}
+
 impl Written {
-    fn of(ledger: &Ledger, entries: &[u32]) -> Written {
+    fn of(ledger: &Ledger, entries: &[u32], initial: &[Datum]) -> Written {
         let mut written = Written::default();
+        for piece in initial {
+            *written.times.entry(*piece).or_default() += 1;
+            written.initial.insert(*piece);
+        }
         for entry in entries.iter().map(|number| ledger.entry(*number)) {
             let f = ledger.function(entry);
             if !entry.may_have_happened() {
@@ -177,7 +208,11 @@ impl Model for KeyValue {
     }
 
     fn init(&self) -> Node {
-        EMPTY
+        self.initial
+    }
+
+    fn is_initial(&self, piece: Datum) -> bool {
+        piece.is_nil() || self.written.initial.contains(&piece)
     }
 
     fn step(&self, node: &Node, call: &Call) -> Option<Node> {
@@ -241,8 +276,8 @@ impl Model for KeyValue {
     }
 
     /// A reply that may begin with a removed put is removed too, and so is one that depends on a
-    /// removed delete. Removed pieces are cut out of all other replies. The tree is rebuilt in any
-    /// case, because it must contain exactly what these intervals show.
+    /// removed delete. Removed pieces are cut out of all other replies, and out of the initial value.
+    /// The tree is rebuilt in any case, because it must contain exactly what these intervals show.
     fn without(
         &self,
         intervals: Vec<Interval<Call>>,
@@ -275,7 +310,10 @@ impl Model for KeyValue {
             };
             rest.push(Interval { call, ..interval });
         }
-        (KeyValue { texts: Arc::new(texts), ..self.clone() }, rest)
+        let mut initial = self.texts.pieces(self.initial);
+        initial.retain(|piece| !gone.contains(piece));
+        let initial = texts.path(&initial);
+        (KeyValue { texts: Arc::new(texts), initial, ..self.clone() }, rest)
     }
 
     fn describe(&self, ledger: &Ledger, node: &Node) -> String {

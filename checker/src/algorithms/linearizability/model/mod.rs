@@ -135,9 +135,9 @@ pub trait Model: Clone + Send + Sync {
     /// Returns the initial state.
     fn init(&self) -> Self::State;
 
-    /// Returns the value that reads may show although no operation wrote it.
-    fn initial(&self) -> Datum {
-        Datum::Nil
+    /// Whether reads may show `value` although no operation wrote it.
+    fn is_initial(&self, value: Datum) -> bool {
+        value.is_nil()
     }
 
     /// Returns the state after `call`, or `None` if the object could not have replied so.

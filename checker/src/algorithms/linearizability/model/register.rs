@@ -91,8 +91,8 @@ impl Model for Register {
         Content::Held(self.initial)
     }
 
-    fn initial(&self) -> Datum {
-        self.initial
+    fn is_initial(&self, value: Datum) -> bool {
+        value == self.initial
     }
 
     fn step(&self, held: &Content, call: &Call) -> Option<Content> {

@@ -8,11 +8,22 @@ use std::sync::Arc;
 
 use crate::event::Function;
 use crate::ledger::{Datum, Entry, Ledger};
+use crate::model::key_value::initial_pieces;
 use crate::model::{Model, no_such};
 
-/// A text, initially empty.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Text;
+/// A text, by default initially empty.
+#[derive(Clone, Debug, Default)]
+pub struct Text {
+    initial: Arc<str>,
+}
+
+impl Text {
+    /// Returns the model of the key that `entries` operate on, or `None` if its initial value is no text.
+    pub fn of(ledger: &Ledger, entries: &[u32]) -> Option<Text> {
+        let pieces = initial_pieces(ledger, entries).into_iter().map(|piece| text(ledger, piece));
+        Some(Text { initial: pieces.collect::<Option<Vec<_>>>()?.concat().into() })
+    }
+}
 
 /// An operation on a text, with its reply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -59,7 +70,7 @@ impl Model for Text {
     }
 
     fn init(&self) -> Arc<str> {
-        Arc::from("")
+        self.initial.clone()
     }
 
     fn step(&self, held: &Arc<str>, call: &Call) -> Option<Arc<str>> {

@@ -27,7 +27,7 @@ pub(crate) fn part<M: Model>(
     let sights = Sights::of(model, part.iter().map(Interval::span));
     let written: HashSet<Datum> = part.iter().filter_map(|it| model.written(&it.call)).collect();
     // A value that was overwritten long ago is no violation by itself, so it keeps one update.
-    let has_origin = |value| written.contains(&value) || value == model.initial();
+    let has_origin = |value| written.contains(&value) || model.is_initial(value);
     taken_out(model, part, left_out, |value, update| {
         sights.may_see(value, update.invoked, update.returned)
             || !has_origin(value) && sights.is_shown_after(value, update.invoked)

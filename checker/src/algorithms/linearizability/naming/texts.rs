@@ -15,7 +15,7 @@ use crate::algorithms::linearizability::explanation::{Explained, Witness};
 use crate::event::Function;
 use crate::finding::Anomaly;
 use crate::ledger::Datum;
-use crate::model::{KeyValue, key_value};
+use crate::model::{KeyValue, Model, key_value};
 use crate::operation::Operation;
 use crate::search::Interval;
 
@@ -51,6 +51,10 @@ impl Explained for KeyValue {
             .iter()
             .filter_map(|(operation, interval)| Some((operation, piece(&interval.call)?)))
             .collect();
+        // A reply may have such a piece from the initial value, which the explanations do not consider.
+        if appends.iter().any(|(_, piece)| self.is_initial(*piece)) {
+            return None;
+        }
         missing(witness, &sights, &appends)
             .or_else(|| duplicated(witness, &sights, &appends))
             .or_else(|| reordered(witness, &sights, &appends))

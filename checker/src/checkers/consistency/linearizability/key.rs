@@ -7,7 +7,7 @@ use crate::algorithms::linearizability::origin;
 use crate::finding::Anomaly;
 use crate::gaps::reason::{Reason, Undecided};
 use crate::ledger::Ledger;
-use crate::model::{FailedCas, Register};
+use crate::model::{FailedCas, KeyValue, Register, Text};
 use crate::search::{Budget, Spent, recorded};
 use crate::verdict::tally::KeyResult;
 use crate::zones::{self, Zoned};
@@ -64,6 +64,17 @@ impl Key<'_> {
                 Ruling { judgement: KeyResult::Kept, by: By::Zones, order }
             }
         }
+    }
+
+    /// Checks a string or a list by its pieces if they are unambiguous, otherwise as a whole.
+    pub(super) fn check_key_value(&self) -> Ruling {
+        let (ledger, entries) = (self.ledger, self.entries);
+        let ruling = KeyValue::fits_initial(ledger, entries).then(|| {
+            let by_pieces = KeyValue::of(ledger, entries).map(|model| self.judge(&model));
+            by_pieces.or_else(|| Some(self.judge(&Text::of(ledger, entries)?)))
+        });
+        let why = "the initial value must be a string, or a list without nil if reads return lists";
+        ruling.flatten().unwrap_or_else(|| Ruling::open(Reason::InitialValue.because(why)))
     }
 
     /// Checks in this order: the origin of every value, anomalies that are visible without a

@@ -31,13 +31,10 @@ use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Ledger, OfKey};
 use crate::model::{
-    Counter, FailedCas, Foreign, KeyValue, Lock, ModelHints, ModelName, Register, Taken, Text,
-    lacks_values,
+    Counter, FailedCas, Foreign, Lock, ModelHints, ModelName, Register, Taken, lacks_values,
 };
 use crate::search::Budget;
 use crate::verdict::tally::Tally;
-
-pub(super) const NAME: &str = "linearizability";
 
 /// Checks that every key is linearizable.
 pub struct Linearizability {
@@ -145,10 +142,7 @@ impl Linearizability {
                 Reason::UnsupportedOperation.because("it was read as a set, which has no order"),
             ),
             ModelName::Register => key.judge_register(self.failed_cas),
-            ModelName::KeyValue => match KeyValue::of(ledger, entries) {
-                Some(model) => key.judge(&model),
-                None => key.judge(&Text),
-            },
+            ModelName::KeyValue => key.check_key_value(),
             ModelName::Set => key.check_set(),
             ModelName::Counter | ModelName::GrowOnlyCounter => {
                 let first = entries.first().and_then(|number| ledger.entry(*number).key);
@@ -176,7 +170,7 @@ impl Linearizability {
 
 impl Checker for Linearizability {
     fn name(&self) -> &'static str {
-        NAME
+        "linearizability"
     }
 
     fn needs(&self) -> Needs {

@@ -35,8 +35,8 @@ pub(crate) struct CheckArguments {
     /// Data type of the keys; inferred if omitted
     #[arg(short, long, value_parser = model_parser())]
     pub(super) model: Option<ModelName>,
-    /// Initial value of registers and counters, such as 0 or nil. If omitted, counters start at 0,
-    /// and register reads that an unknown initial value could explain are not violations
+    /// Initial value of registers, strings and counters, such as 0 or nil. If omitted, counters start
+    /// at 0, and reads that an unknown initial value could explain are not violations
     #[arg(long, value_name = "VALUE", value_parser = parse_value)]
     pub(super) initial: Option<Value>,
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
