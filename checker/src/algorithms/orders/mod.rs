@@ -21,7 +21,8 @@
 //! before effects, by the `moments` at which operations seem to have taken effect. If the history
 //! is linearizable, that order is sequential, which settles every model. Otherwise `causality`
 //! finds out what is in the past of the stale reads, at a cost that does not depend on the number
-//! of sessions. `patterns` names the violations, and `telling` explains them.
+//! of sessions. `patterns` names the violations, `telling` explains them, and `counterexample`
+//! shortens them.
 //!
 //! `sessions` checks the session guarantees. `sequence` checks sequential consistency: of one key
 //! by `coherence`, and of several by the search in `interleaving`.
@@ -30,6 +31,7 @@
 
 mod causality;
 mod coherence;
+pub(crate) mod counterexample;
 pub(crate) mod graph;
 pub(crate) mod interleaving;
 mod moments;

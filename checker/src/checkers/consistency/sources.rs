@@ -11,6 +11,7 @@
 use hashbrown::HashSet;
 use rayon::prelude::*;
 
+use crate::algorithms::orders::counterexample::minimize;
 use crate::algorithms::orders::registers::{Choice, Registers};
 use crate::algorithms::orders::ruling::{Ruling, gave_up};
 use crate::checkers::Linearizability;
@@ -47,7 +48,7 @@ pub(super) fn check_store<'l>(
     }
     let mut ruling = Ruling::of(&registers);
     match result {
-        Ok(anomalies) => ruling.broken(anomalies),
+        Ok(anomalies) => ruling.broken(minimize(&registers, anomalies, budget, check)),
         Err(spent) => ruling.open(gave_up(spent)),
     }
     (registers, ruling)

@@ -2,6 +2,7 @@
 //! stores, with concurrent operations and many short-lived processes.
 
 mod closure;
+mod minimal;
 mod replicas;
 
 use std::collections::HashMap;

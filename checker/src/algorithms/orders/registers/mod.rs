@@ -246,13 +246,16 @@ impl<'l> Registers<'l> {
         }
     }
 
-    /// Returns the store reduced to the steps in `part` (ascending). Reads from other steps get an
-    /// unclear source.
+    /// Returns the store reduced to the steps in `part` (ascending), and to their keys. Reads from
+    /// other steps get an unclear source.
     pub(crate) fn only(&self, part: &[u32]) -> Registers<'l> {
         let source = |write: u32| match part.binary_search(&write) {
             Ok(place) => Source::Of(place as u32),
             Err(_) => Source::Unclear,
         };
+        let mut keys: Vec<u32> = part.iter().map(|step| self.step(*step).key).collect();
+        keys.sort_unstable();
+        keys.dedup();
         let (mut sessions, mut renumbered) = (Vec::new(), HashMap::new());
         let mut steps = Vec::with_capacity(part.len());
         for (number, old) in (0..).zip(part) {
@@ -264,21 +267,15 @@ impl<'l> Registers<'l> {
             let own: &mut Vec<u32> = &mut sessions[step.session as usize];
             own.push(number);
             step.rank = own.len() as u32;
+            step.key = keys.partition_point(|key| *key < step.key) as u32;
             if let Source::Of(write) = step.reads {
                 step.reads = source(write);
             }
             steps.push(step);
         }
         let (thin_air, guessed, unjudged) = (Vec::new(), Vec::new(), Vec::new());
-        Registers {
-            ledger: self.ledger,
-            steps,
-            sessions,
-            keys: self.keys.clone(),
-            thin_air,
-            guessed,
-            unjudged,
-        }
+        let keys = keys.into_iter().map(|key| self.keys[key as usize]).collect();
+        Registers { ledger: self.ledger, steps, sessions, keys, thin_air, guessed, unjudged }
     }
 
     /// Returns the ledger that the steps belong to.
