@@ -60,7 +60,13 @@ pub(crate) struct Witness<'l, C> {
     pub(crate) members: Vec<(Operation, Interval<C>)>,
 }
 
-impl<C> Witness<'_, C> {
+impl<'l, C> Witness<'l, C> {
+    /// Pairs each of `intervals` with its operation.
+    pub(crate) fn of(ledger: &'l Ledger, intervals: impl IntoIterator<Item = Interval<C>>) -> Self {
+        let members = intervals.into_iter().map(|it| (ledger.operation(it.entry), it));
+        Witness { ledger, members: members.collect() }
+    }
+
     /// Returns the operations, each with a label.
     pub(crate) fn cast(&self) -> LabelledOperations<'_> {
         LabelledOperations::new(self.operations())
@@ -84,20 +90,18 @@ impl<C> Witness<'_, C> {
     }
 }
 
-/// Shrinks a history without a valid order to the fewest operations that have none, and explains
-/// them. `intervals` are all operations that `model` must explain.
+/// Shrinks a few `intervals` without a valid order to the fewest that have none, and explains them.
 pub(crate) fn explain<M: Explained>(
     model: &M,
     ledger: &Ledger,
     intervals: &[Interval<M::Call>],
-    stuck: &Stuck<M::State>,
-    budget: &Budget,
 ) -> Anomaly {
-    explain_without(model, ledger, intervals, &HashSet::new(), stuck, budget)
+    let start = Stuck { line: 0, state: model.init() };
+    explain_without(model, ledger, intervals, &HashSet::new(), &start, &Budget::default())
 }
 
-/// Explains like [`explain`], if `intervals` have no valid order even without the entries
-/// `left_out`. These are never part of the witness.
+/// Shrinks `intervals` to the fewest that have no valid order, and explains them. *Requires* that they
+/// have none even without the entries `left_out`. These are never part of the witness.
 pub(crate) fn explain_without<M: Explained>(
     model: &M,
     ledger: &Ledger,
@@ -127,8 +131,7 @@ pub(crate) fn explain_without<M: Explained>(
         Found::None(stuck) => stuck,
         Found::Order | Found::Spent(..) => stuck.clone(),
     };
-    let operation = |interval: Interval<M::Call>| (ledger.operation(interval.entry), interval);
-    let witness = Witness { ledger, members: part.into_iter().map(operation).collect() };
+    let witness = Witness::of(ledger, part);
     model.named(&witness).unwrap_or_else(|| unnamed(&model, &witness, &stuck, minimal))
 }
 
@@ -180,7 +183,7 @@ pub(super) fn up_to<M: Model>(
 
 /// Explains a witness without a named anomaly: no order works, and this is how far the best one
 /// gets.
-fn unnamed<M: Model>(
+pub(super) fn unnamed<M: Model>(
     model: &M,
     witness: &Witness<'_, M::Call>,
     stuck: &Stuck<M::State>,

@@ -1,68 +1,61 @@
-//! Reduces a history that the guided search has refuted to a counterexample.
+//! Reduces a history that the guided search has refuted to a minimal counterexample.
 //!
-//! Leaving out one update of a value leaves out all of them, so a long history is first shrunk by
-//! whole values and single reads, with the guided search as the test. The result is usually short
-//! enough for the general [explanation](explain), which tries to leave out each operation.
+//! It starts from a relaxation, if one is refuted too, and takes its shortest prefix without an order.
+//! From that it leaves out reads and values, with the guided search as the test. Leaving out one update
+//! of a value leaves out all of them ([`Model::part`](crate::model::Model::part)), so values are the
+//! smallest units. A part that has an order keeps it when it shrinks further, so one pass suffices.
 
 use hashbrown::{HashMap, HashSet};
 
 use super::{Decision, Guided, Refutation, decide, refuted_part};
 use crate::AnomalyKind;
-use crate::algorithms::linearizability::explanation::{Explained, Witness, explain, up_to};
+use crate::algorithms::linearizability::explanation::{Explained, Witness, unnamed, up_to};
 use crate::finding::Anomaly;
 use crate::histories::prose::count;
 use crate::ledger::Ledger;
 use crate::search::{Budget, Found, Interval, Meter, observed, search};
 use crate::shrink::{self, gallop};
 
-/// The most operations that the general explanation is given.
-const SHORT: usize = 48;
 /// The steps that shrinking may take for each operation.
 const STEPS_PER_OPERATION: usize = 30;
-/// The steps that it may take in any case, and that the general explanation gets.
+/// The steps that it may take in any case.
 const STEPS_MIN: usize = 300_000;
+/// The steps in which the general search may find out how far the best order gets.
+const STEPS_FOR_BEST_ORDER: usize = 30_000;
 
 /// Explains why `intervals` have no valid order.
 pub(crate) fn counterexample<M: Explained<Call: Guided>>(
     model: &M,
     ledger: &Ledger,
     intervals: Vec<Interval<M::Call>>,
-    Refutation { part, suspects }: Refutation<M::Call>,
+    Refutation { part, suspects, line }: Refutation<M::Call>,
     budget: &Budget,
 ) -> Anomaly {
     let steps = STEPS_MIN + STEPS_PER_OPERATION * intervals.len();
     let budget = Budget { configurations: steps.min(budget.configurations), ..budget.clone() };
-    let mut shrinker = Shrinker { model, budget, meter: Meter::default() };
-    let part = part.or_else(|| {
-        let Shrinker { budget, meter, .. } = &mut shrinker;
-        (intervals.len() > SHORT).then(|| refuted_part(&intervals, &suspects, budget, meter))?
-    });
-    let mut part = part.unwrap_or(intervals);
-    for shrink in [Shrinker::by_values, Shrinker::by_time, Shrinker::by_values] {
-        if part.len() > SHORT {
-            part = shrink(&mut shrinker, part);
-        }
-    }
-    explain_part(model, ledger, part)
+    let mut meter = Meter::default();
+    let part = part.or_else(|| refuted_part(&intervals, &suspects, &budget, &mut meter));
+    let mut shrinker = Shrinker { model, budget, meter, is_minimal: true };
+    let prefix = shrinker.by_time(part.unwrap_or(intervals), line);
+    let (model, part) = model.without(shrinker.by_values(&prefix), &HashSet::new());
+    explain(&model, ledger, part, shrinker.is_minimal)
 }
 
 /// Explains `part`, which must have no valid order.
-pub(crate) fn explain_part<M: Explained<Call: Guided>>(
+fn explain<M: Explained<Call: Guided>>(
     model: &M,
     ledger: &Ledger,
     part: Vec<Interval<M::Call>>,
+    is_minimal: bool,
 ) -> Anomaly {
-    let (model, part) = model.without(part, &HashSet::new());
-    let budget = Budget { configurations: STEPS_MIN, ..Budget::default() };
-    if part.len() <= SHORT
-        && Guided::suit_general_search(&part)
-        && let (Found::None(stuck), _) = search(&model, &observed(&model, part.clone()), &budget)
-    {
-        return explain(&model, ledger, &part, &stuck, &budget);
-    }
-    let members = part.into_iter().map(|interval| (ledger.operation(interval.entry), interval));
-    let witness = Witness { ledger, members: members.collect() };
+    let witness = Witness::of(ledger, part.clone());
     model.named(&witness).unwrap_or_else(|| {
+        let budget = Budget { configurations: STEPS_FOR_BEST_ORDER, ..Budget::default() };
+        if Guided::suit_general_search(&part)
+            && let (Found::None(stuck), _) = search(model, &observed(model, part), &budget)
+        {
+            return unnamed(model, &witness, &stuck, is_minimal);
+        }
         let sentence = format!(
             "Then these {} need an order that respects real time. However in each such order, some \
              operation has a result that is impossible in the state of the {}: a contradiction.",
@@ -78,19 +71,39 @@ struct Shrinker<'m, M> {
     model: &'m M,
     budget: Budget,
     meter: Meter,
+    /// Whether every part that was tried has been decided.
+    is_minimal: bool,
 }
 
 impl<M: Explained<Call: Guided>> Shrinker<'_, M> {
     /// Whether `part` is shown to have no valid order; `None` once the budget is spent. `cost` is
     /// the number of operations from which it was selected.
     fn is_refuted(&mut self, part: &[Interval<M::Call>], cost: usize) -> Option<bool> {
-        (0..cost / 4).try_for_each(|_| self.meter.take(&self.budget, 0)).ok()?;
-        Some(matches!(decide(part, &self.budget, &mut self.meter), Some(Decision::Refuted(_))))
+        let has_budget = (0..=cost / 4).all(|_| self.meter.take(&self.budget, 0).is_ok());
+        let decision = has_budget.then(|| decide(part, &self.budget, &mut self.meter)).flatten();
+        self.is_minimal &= matches!(decision, Some(Decision::Order(_) | Decision::Refuted(_)));
+        has_budget.then_some(matches!(decision, Some(Decision::Refuted(_))))
+    }
+
+    /// Cuts `whole` after the first return up to which it is refuted. It has an order before `line`.
+    fn by_time(&mut self, whole: Vec<Interval<M::Call>>, line: u32) -> Vec<Interval<M::Call>> {
+        let returns = whole.iter().filter(|it| it.is_certain()).map(|it| it.returned);
+        let mut lines: Vec<u32> = returns.filter(|own| *own >= line).collect();
+        lines.sort_unstable();
+        let mut shortest = None;
+        gallop(&lines, |line| {
+            let prefix = up_to(self.model, &whole, *line);
+            let is_refuted = self.is_refuted(&prefix, prefix.len()) == Some(true);
+            if is_refuted {
+                shortest = Some(prefix);
+            }
+            !is_refuted
+        });
+        shortest.unwrap_or(whole)
     }
 
     /// Leaves out as many reads and whole values as possible.
-    #[expect(clippy::needless_pass_by_value, reason = "it has the signature of `by_time`")]
-    fn by_values(&mut self, whole: Vec<Interval<M::Call>>) -> Vec<Interval<M::Call>> {
+    fn by_values(&mut self, whole: &[Interval<M::Call>]) -> Vec<Interval<M::Call>> {
         let (mut groups, mut of_value) = (Vec::<Vec<usize>>::new(), HashMap::new());
         for (index, Interval { call, .. }) in whole.iter().enumerate() {
             let group = match self.model.written(call) {
@@ -105,28 +118,11 @@ impl<M: Explained<Call: Guided>> Shrinker<'_, M> {
         let part = |kept: &[&Vec<usize>]| {
             let mut indexes: Vec<usize> = kept.iter().copied().flatten().copied().collect();
             indexes.sort_unstable();
-            model.part(&whole, &indexes).1
+            model.part(whole, &indexes).1
         };
         let groups: Vec<&Vec<usize>> = groups.iter().collect();
         let part =
             part(&shrink::minimal(&groups, |kept| self.is_refuted(&part(kept), whole.len())));
         Guided::relax(&part, &(0..part.len() as u32).collect::<Vec<_>>())
-    }
-
-    /// Cuts `whole` after an early return up to which it is refuted.
-    fn by_time(&mut self, whole: Vec<Interval<M::Call>>) -> Vec<Interval<M::Call>> {
-        let certain = whole.iter().filter(|interval| interval.is_certain());
-        let mut lines: Vec<u32> = certain.map(|interval| interval.returned).collect();
-        lines.sort_unstable_by(|one, other| other.cmp(one));
-        let mut shortest = None;
-        gallop(&lines, |line| {
-            let prefix = up_to(self.model, &whole, *line);
-            let is_refuted = self.is_refuted(&prefix, whole.len()) == Some(true);
-            if is_refuted {
-                shortest = Some(prefix);
-            }
-            is_refuted
-        });
-        shortest.unwrap_or(whole)
     }
 }

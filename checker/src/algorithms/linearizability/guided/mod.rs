@@ -23,7 +23,7 @@ mod queue;
 mod set;
 
 pub(crate) use self::counter::FetchAndAdd;
-pub(crate) use self::counterexample::{counterexample, explain_part};
+pub(crate) use self::counterexample::counterexample;
 pub(crate) use self::set::by_element;
 
 use self::best_first::{Outcome, Planner, Search};
@@ -69,6 +69,8 @@ pub(crate) struct Refutation<C> {
     part: Option<Vec<Interval<C>>>,
     /// The indexes of the intervals at which the longest orders failed, the likeliest first.
     pub(crate) suspects: Vec<u32>,
+    /// The line that the longest order reached.
+    line: u32,
 }
 
 /// Decides whether `intervals`, which are sorted by invocation, have a valid order. Returns `None`
@@ -102,7 +104,11 @@ pub(crate) fn decide<C: Guided>(
                 }
             }
         };
-        break Decision::Refuted(Refutation { part, suspects: search.suspects() });
+        break Decision::Refuted(Refutation {
+            part,
+            suspects: search.suspects(),
+            line: search.line(),
+        });
     };
     meter.give_back(meter.held() - held);
     Some(decision)

@@ -47,11 +47,6 @@ impl Explained for UnorderedQueue {
     }
 }
 
-fn witness(ledger: &Ledger, members: impl Iterator<Item = Interval<Call>>) -> Witness<'_, Call> {
-    let members = members.map(|interval| (ledger.operation(interval.entry), interval));
-    Witness { ledger, members: members.collect() }
-}
-
 /// Returns the first dequeue to end whose value was no longer in the queue.
 fn double(ledger: &Ledger, all: &[Interval<Call>]) -> Option<Anomaly> {
     let mut enqueued = HashMap::<Datum, Vec<u32>>::new();
@@ -78,7 +73,7 @@ fn double(ledger: &Ledger, all: &[Interval<Call>]) -> Option<Anomaly> {
         Call::Dequeue(own) => own == value && interval.returned <= line,
         _ => false,
     };
-    let witness = witness(ledger, all.iter().filter(is_told).cloned());
+    let witness = Witness::of(ledger, all.iter().filter(is_told).cloned());
     let puts = witness.members.iter().filter(|(_, i)| matches!(i.call, Call::Enqueue(_))).count();
     let sentence = format!(
         "Then {value} was enqueued {}. However it was dequeued {}: a contradiction.",
@@ -119,7 +114,7 @@ pub(crate) fn lost(ledger: &Ledger, all: &[Interval<Call>]) -> Option<Anomaly> {
     }
     lost.sort_unstable_by_key(|put| put.returned);
     let put = lost[0];
-    let witness = witness(ledger, [put, drained].into_iter().cloned());
+    let witness = Witness::of(ledger, [put, drained].into_iter().cloned());
     let cast = witness.cast();
     let [(put, _), (drain, _)] = &witness.members[..] else { return None };
     let more = match lost.len() - 1 {

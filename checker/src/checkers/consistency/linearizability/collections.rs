@@ -5,7 +5,7 @@
 
 use super::key::{Key, Ruling};
 use super::way::By;
-use crate::algorithms::linearizability::explanation::Explained;
+use crate::algorithms::linearizability::explanation::{Explained, explain};
 use crate::algorithms::linearizability::fifo::QueueHistory;
 use crate::algorithms::linearizability::grow_only::GrowOnlySet;
 use crate::algorithms::linearizability::guided::{self, Decision, Guided};
@@ -34,8 +34,8 @@ impl Key<'_> {
             Some(Ok(order)) => self.valid(By::Sight, || order),
             Some(Err(part)) => {
                 let anomaly = origin::first_fault(&model, self.ledger, self.entries, &part);
-                let explain = || guided::explain_part(&model, self.ledger, part);
-                Ruling::broken(anomaly.unwrap_or_else(explain), By::Sight)
+                let anomaly = anomaly.unwrap_or_else(|| explain(&model, self.ledger, &part));
+                Ruling::broken(anomaly, By::Sight)
             }
             None => match self.screen(&model) {
                 Ok(intervals) => self.search_guided(&model, guided::by_element(intervals), true),
