@@ -145,8 +145,8 @@ fn a_late_delivery_among_timeouts_has_a_small_certified_counterexample() {
 fn many_missing_values_are_counted_against_the_timeouts() {
     let history = sequential("+1 +2 +3 +4 +5 +6 +7 +8 +9 ? ? ? ? ? ? ? -9 ?");
     let anomaly = fifo().check(&history).anomalies.remove(0);
-    assert_eq!((anomaly.name.as_str(), anomaly.witness.len()), ("lost element", 4));
-    insta::assert_snapshot!(anomaly.because.split_once("Then ").unwrap().1, @"8 values acknowledged by the end of E1 are never returned, and only 7 dequeues timed out among those invoked before Q2, so one of these values is in the queue from the end of E1 until Q2 begins. However, within that time Q1 takes the value that E2 adds behind it: a contradiction.");
+    assert_eq!((anomaly.name.as_str(), anomaly.witness.len()), ("lost element", 3));
+    insta::assert_snapshot!(anomaly.because.split_once("Then ").unwrap().1, @"8 values acknowledged by the end of E1 are never returned, and only 7 dequeues timed out among those invoked before Q1 ends, so one of these values is in the queue from the end of E1 until Q1 ends. However, within that time Q1 takes the value that E2 adds behind it: a contradiction.");
 }
 
 #[test]

@@ -140,3 +140,22 @@ fn a_job_that_a_drain_misses_is_shown_with_the_drain() {
     );
     assert_eq!(shown(&found), (vec![3, 5], "lost element"));
 }
+
+#[test]
+fn a_job_that_an_empty_dequeue_misses_needs_its_later_dequeue_only_after_a_timeout() {
+    let events = "0 invoke enqueue 1
+         0 ok enqueue 1
+         1 invoke dequeue nil
+         1 ok dequeue nil
+         1 invoke dequeue nil
+         1 ok dequeue 1";
+    let timeout = "2 invoke dequeue nil\n2 info dequeue nil";
+    for model in [ModelName::UnorderedQueue, ModelName::FifoQueue] {
+        let found = anomaly(model, &format!("{events}\n{timeout}"));
+        assert_eq!(shown(&found), (vec![1, 3], "lost element"));
+        assert!(found.because.contains("until Q1 ends"), "{}", found.because);
+        // Only the later dequeue shows that the one that timed out did not take the job.
+        let found = anomaly(model, &format!("{timeout}\n{events}"));
+        assert_eq!(shown(&found), (vec![3, 5, 7], "lost element"));
+    }
+}

@@ -3,6 +3,9 @@
 //!
 //! A missing value blocks only because there are too few indeterminate dequeues for it and the
 //! missing values before it. If those are many, the explanation counts them instead of listing them.
+//!
+//! A dequeue that begins after the offending one has ended is shown only if it proves that no earlier
+//! indeterminate dequeue took the blocker.
 
 use std::cmp::Reverse;
 
@@ -46,9 +49,9 @@ impl<'h> QueueHistory<'h> {
     ) -> Anomaly {
         let blockers = self.blockers(enqueue.unwrap_or(dequeue).invoked, dequeue.returned);
         let offenders = enqueue.into_iter().chain([dequeue]);
-        // Without timeouts, an overtaken value needs no later dequeue to show that it was queued.
+        let follows_timeout = self.first_timeout < dequeue.returned;
         if let [blocker] = blockers[..]
-            && !self.has_indeterminate_dequeues
+            && !follows_timeout
             && (enqueue.is_some() || blocker.dequeue.is_none())
             && let Some(anomaly) =
                 Queue::default().named(&witness(ledger, offenders.clone().chain([blocker.enqueue])))
@@ -61,12 +64,18 @@ impl<'h> QueueHistory<'h> {
             None => missing.partition_point(|it| it.enqueue.returned < blocker.enqueue.returned),
         };
         let listed = blockers.iter().map(missing_before).filter(|it| *it <= MAX_MISSING_LISTED);
+        let is_needed =
+            |it: &Op<'_>| it.invoked < dequeue.returned || follows_timeout && it.is_certain();
+        let shown = |it: &Element<'h>| Element { dequeue: it.dequeue.filter(is_needed), ..*it };
         let elements = missing[..listed.max().unwrap_or(0)].iter().copied().chain(&blockers);
-        let witness = witness(ledger, elements.flat_map(operations).chain(offenders));
+        let witness =
+            witness(ledger, elements.flat_map(|it| operations(&shown(it))).chain(offenders));
         let cast = witness.cast();
         let label = |operation: Op<'_>| cast.label_at(operation.invoked as usize).to_owned();
-        let reasons: Vec<String> =
-            blockers.iter().map(|it| why_queued(it, missing_before(it), label)).collect();
+        let reasons: Vec<String> = blockers
+            .iter()
+            .map(|it| why_queued(&shown(it), missing_before(it), dequeue, label))
+            .collect();
         let result = enqueue.map_or_else(
             || "finds the queue empty".to_owned(),
             |enqueue| format!("takes the value that {} adds behind it", label(enqueue)),
@@ -104,25 +113,31 @@ impl<'h> QueueHistory<'h> {
     }
 }
 
-/// Says when and why `blocker`, or one of the missing values before it, is in the queue.
+/// Says when and why `blocker`, or one of the missing values before it, is in the queue. Without a
+/// dequeue, it stays beyond the `offender`.
 fn why_queued(
     blocker: &Element<'_>,
     missing_before: usize,
+    offender: Op<'_>,
     label: impl Fn(Op<'_>) -> String,
 ) -> String {
-    let (enqueue, dequeue) = (label(blocker.enqueue), blocker.dequeue.map(&label));
-    let until = dequeue.as_ref().map_or_else(|| "on".to_owned(), |it| format!("until {it} begins"));
-    let period = format!("is in the queue from the end of {enqueue} {until}");
-    if missing_before == 0 {
-        return format!("the value of {enqueue} {period}");
+    let (enqueue, offender) = (label(blocker.enqueue), label(offender));
+    let end = blocker
+        .dequeue
+        .map_or_else(|| format!("{offender} ends"), |it| format!("{} begins", label(it)));
+    let period = format!("is in the queue from the end of {enqueue} until {end}");
+    match (missing_before, blocker.dequeue) {
+        (0, Some(_)) => format!("the value of {enqueue} {period}"),
+        (0, None) => {
+            format!("the value of {enqueue} {period}, because no dequeue can have taken it by then")
+        }
+        _ => format!(
+            "{} acknowledged by the end of {enqueue} are never returned, and only {} timed out among \
+             those invoked before {end}, so one of these values {period}",
+            count(missing_before + 1, "value"),
+            count(missing_before, "dequeue"),
+        ),
     }
-    format!(
-        "{} acknowledged by the end of {enqueue} are never returned, and only {} timed out{}, so \
-         one of these values {period}",
-        count(missing_before + 1, "value"),
-        count(missing_before, "dequeue"),
-        dequeue.map_or_default(|it| format!(" among those invoked before {it}")),
-    )
 }
 
 fn operations<'h>(element: &Element<'h>) -> impl Iterator<Item = Op<'h>> + use<'h> {
@@ -133,6 +148,5 @@ fn witness<'h>(ledger: &Ledger, operations: impl Iterator<Item = Op<'h>>) -> Wit
     let mut operations: Vec<Op<'_>> = operations.collect();
     operations.sort_by_key(|it| it.entry);
     operations.dedup();
-    let members = operations.into_iter().map(|it| (ledger.operation(it.entry), it.clone()));
-    Witness { ledger, members: members.collect() }
+    Witness::of(ledger, operations.into_iter().cloned())
 }

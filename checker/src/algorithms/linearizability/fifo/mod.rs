@@ -78,7 +78,8 @@ pub(crate) struct QueueHistory<'h> {
     /// The dequeues that found the queue empty, sorted by invocation.
     empty_dequeues: Vec<Op<'h>>,
     duplicate: Option<Violation<'h>>,
-    has_indeterminate_dequeues: bool,
+    /// The line on which the first indeterminate dequeue began; [`Entry::NEVER`] without one.
+    first_timeout: u32,
 }
 
 /// The lines between which a value is certainly queued.
@@ -128,7 +129,7 @@ impl<'h> QueueHistory<'h> {
             elements,
             empty_dequeues: calls(Call::Empty).collect(),
             duplicate,
-            has_indeterminate_dequeues: calls(Call::Take).next().is_some(),
+            first_timeout: calls(Call::Take).next().map_or(Entry::NEVER, |it| it.invoked),
         })
     }
 
