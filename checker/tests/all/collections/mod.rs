@@ -3,6 +3,7 @@
 //!
 //! `SCHISM_TEST_SEEDS` sets the number of small histories for each object.
 
+mod minimal;
 mod oracle;
 mod store;
 

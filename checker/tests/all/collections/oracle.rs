@@ -9,18 +9,17 @@ use super::store::Object;
 /// The values of a queue or a set, or the amounts that were added to a counter.
 type State = Vec<i64>;
 
-/// Whether `operations` are linearizable.
+/// Whether `operations`, at most 128, are linearizable.
 pub(super) fn has_order(object: Object, operations: &[Operation]) -> bool {
     let mut visited = BTreeSet::new();
-    let mut stack = vec![(0_u64, State::new())];
+    let mut stack = vec![(0_u128, State::new())];
     while let Some((done, state)) = stack.pop() {
         let rest = || operations.iter().enumerate().filter(|(at, _)| done >> at & 1 == 0);
-        if !rest().any(|(_, it)| it.is_ok()) {
-            return true;
-        }
-        for (at, next) in rest().filter(|(_, next)| !rest().any(|(_, it)| it.precedes(next))) {
+        let answered = rest().map(|(_, it)| it).filter(|it| it.is_ok());
+        let Some(due) = answered.min_by_key(|it| it.completed) else { return true };
+        for (at, next) in rest().filter(|(_, next)| !due.precedes(next)) {
             // A drain takes its values one by one, so it can take effect again.
-            let done = done | u64::from(next.f != Function::Drain) << at;
+            let done = done | u128::from(next.f != Function::Drain) << at;
             for mut state in successors(object, &state, next) {
                 if object != Object::Fifo {
                     state.sort_unstable();
