@@ -50,17 +50,22 @@ fn without(object: Object, witness: &[Operation], operation: &Operation) -> Opti
     Some(without_values(witness, |value| value == own))
 }
 
-/// Returns the operations of `witness` that began before `end` ended, with all dequeues of
-/// `history` that timed out and may have taken one of their values by then.
-fn up_to(history: &History, witness: &[Operation], end: &Operation) -> Vec<Operation> {
-    let is_timeout = |it: &Operation| is_take(it) && !it.is_ok();
-    let timeouts = history.operations().iter().filter(|it| is_timeout(it));
-    let all = witness.iter().filter(|it| !is_timeout(it)).chain(timeouts);
-    let mut prefix: Vec<Operation> = all.filter(|it| !end.precedes(it)).cloned().collect();
+/// Returns the `operations` that began before `end` ended. Those that were still open need not take
+/// effect.
+fn up_to(operations: &[Operation], end: &Operation) -> Vec<Operation> {
+    let mut prefix = operations.to_vec();
+    prefix.retain(|it| !end.precedes(it));
     for open in prefix.iter_mut().filter(|it| it.completed > end.completed) {
-        open.outcome = Outcome::Info;
+        open.completed = None;
     }
     prefix
+}
+
+/// Returns `witness` with all dequeues of `history` that timed out, which may have taken its values.
+fn with_timeouts(witness: &[Operation], history: &History) -> Vec<Operation> {
+    let is_timeout = |it: &&Operation| is_take(it) && !it.is_ok();
+    let timeouts = history.operations().iter().filter(is_timeout);
+    witness.iter().filter(|it| !is_timeout(it)).chain(timeouts).cloned().collect()
 }
 
 /// Checks the counterexample of `history`, and returns its length.
@@ -82,10 +87,15 @@ fn check_counterexample(object: Object, history: &History, seed: u64) -> Option<
         is_updated(history.operations(), element)
             && anomaly.witness.iter().all(|it| value(it) != Some(element))
     });
-    assert!(!has_order(object, &witness), "has an order: {context}");
-    let mut parts: Vec<_> = witness.iter().filter_map(|it| without(object, &witness, it)).collect();
-    let ends = witness.iter().filter(|end| witness.iter().any(|it| end.precedes(it)));
-    parts.extend(ends.max_by_key(|end| end.completed).map(|end| up_to(history, &witness, end)));
+    let mut ends: Vec<&Operation> = witness.iter().filter(|it| it.is_ok()).collect();
+    ends.sort_by_key(|end| end.completed);
+    let (early, late) =
+        ends.split_at(ends.partition_point(|end| witness.iter().any(|it| end.precedes(it))));
+    let violation = late.iter().map(|end| up_to(&witness, end)).find(|it| !has_order(object, it));
+    let violation = violation.unwrap_or_else(|| panic!("has an order: {context}"));
+    let mut parts: Vec<_> =
+        violation.iter().filter_map(|it| without(object, &violation, it)).collect();
+    parts.extend(early.last().map(|end| up_to(&with_timeouts(&witness, history), end)));
     for (at, part) in parts.iter().enumerate() {
         let lines: Vec<usize> = part.iter().map(Operation::line).collect();
         assert!(

@@ -9,13 +9,14 @@ use super::store::Object;
 /// The values of a queue or a set, or the amounts that were added to a counter.
 type State = Vec<i64>;
 
-/// Whether `operations`, at most 128, are linearizable.
+/// Whether `operations`, at most 128, are linearizable. One that has not completed need not
+/// take effect, even if it has a reply.
 pub(super) fn has_order(object: Object, operations: &[Operation]) -> bool {
     let mut visited = BTreeSet::new();
     let mut stack = vec![(0_u128, State::new())];
     while let Some((done, state)) = stack.pop() {
         let rest = || operations.iter().enumerate().filter(|(at, _)| done >> at & 1 == 0);
-        let answered = rest().map(|(_, it)| it).filter(|it| it.is_ok());
+        let answered = rest().map(|(_, it)| it).filter(|it| it.is_ok() && it.completed.is_some());
         let Some(due) = answered.min_by_key(|it| it.completed) else { return true };
         for (at, next) in rest().filter(|(_, next)| !due.precedes(next)) {
             // A drain takes its values one by one, so it can take effect again.
