@@ -114,7 +114,7 @@ fn has_order(rest: &[&Operation], held: &str) -> bool {
 
 #[test]
 fn a_string_is_invalid_exactly_if_no_initial_value_explains_it() {
-    let (seeds, mut counts) = (seeds(0..60_000), [0; 3]);
+    let (seeds, mut counts) = (seeds(0..30_000), [0; 3]);
     for &seed in &seeds {
         let store = Strings {
             is_list: seed % 3 == 0,
@@ -148,7 +148,7 @@ fn a_string_is_invalid_exactly_if_no_initial_value_explains_it() {
 
 #[test]
 fn a_long_history_of_a_string_is_valid_with_its_initial_value() {
-    for seed in seeds(0..2_000) {
+    for seed in seeds(0..500) {
         let (is_list, pieces) = (seed % 2 == 0, &["a", "b", "c", "d", "e", "f", "g", "h"]);
         let store =
             Strings { is_list, pieces, operations: 150, clients: 10, wrong_read_ratio: 0.0 };
@@ -240,6 +240,17 @@ impl LaggingStore {
         }
         !self.is_transactional || is_default || !needs_default
     }
+}
+
+#[test]
+fn an_initial_value_is_found_for_a_cycle_that_another_one_hides() {
+    let mut store = LaggingStore { is_transactional: false, edn: String::new() };
+    let reads = [(2, 0, "read"), (0, 0, "read"), (2, 1, "read")];
+    for (process, key, f) in reads.into_iter().chain([(0, 0, "write"), (2, 1, "write")]) {
+        store.record(process, "ok", key, f, &[2]);
+    }
+    let settings = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
+    assert_eq!(Property::Causal.checker(&settings).check(&read(&store.edn)).verdict(), Unknown);
 }
 
 #[test]

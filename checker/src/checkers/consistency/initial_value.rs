@@ -221,9 +221,18 @@ impl UnknownInitial {
         UnknownInitial { checker, order, observes_mismatches }
     }
 
-    /// Returns the candidates of each key that has some, and one of `anomalies`.
-    fn candidates(&self, ledger: &Ledger, anomalies: &[Anomaly]) -> Vec<Vec<Candidate>> {
-        let broken = broken_keys(ledger, anomalies);
+    /// Returns the candidates of each key that has one of `anomalies` and was not `examined` before.
+    fn candidates(
+        &self,
+        ledger: &Ledger,
+        anomalies: &[Anomaly],
+        examined: &mut HashSet<Option<Text>>,
+    ) -> Vec<Vec<Candidate>> {
+        let mut broken = broken_keys(ledger, anomalies);
+        broken.retain(|key| examined.insert(*key));
+        if broken.is_empty() {
+            return Vec::new();
+        }
         let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
         let is_linear = self.order == Order::Linearization;
         let has_strings = is_linear && ledger.functions().contains(&Function::Append);
@@ -275,35 +284,42 @@ impl UnknownInitial {
         Some(named.chain(unnamed).collect())
     }
 
-    /// Returns for each key the candidate that explains it, or else its first, and the finding with those.
-    fn try_all(&self, all: &[Vec<Candidate>], history: &History) -> (Vec<Candidate>, Finding) {
-        let mut failures = vec![0; all.len()];
-        loop {
+    /// Returns for each broken key the candidate that explains it, or else its first, and the finding with
+    /// those. `None` if no key has a candidate.
+    fn try_all(&self, history: &History, strict: &Finding) -> Option<(Vec<Candidate>, Finding)> {
+        let (ledger, mut examined, mut failures) = (history.ledger(), HashSet::new(), Vec::new());
+        let mut all = self.candidates(ledger, &strict.anomalies, &mut examined);
+        while !all.is_empty() {
+            failures.resize(all.len(), 0);
             let chosen = all.iter().zip(&failures).map(|(own, at)| own[at % own.len()].clone());
             let chosen: Vec<Candidate> = chosen.collect();
             let finding = self.checker.check(&Candidate::applied(&chosen, history));
-            let (broken, mut is_done) = (broken_keys(history.ledger(), &finding.anomalies), true);
-            // All keys move on in the same round, so that the rounds do not grow with the keys.
+            let (broken, mut is_done) = (broken_keys(ledger, &finding.anomalies), true);
+            // All keys move on in the same round, which saves checks.
             for (own, at) in all.iter().zip(&mut failures).filter(|(own, _)| own.len() > 1) {
                 if *at < own.len() && broken.contains(&own[0].reader.key) {
                     (*at, is_done) = (*at + 1, false);
                 }
             }
-            if is_done {
-                return (chosen, finding);
+            // A cycle across keys may have hidden another.
+            all.extend(self.candidates(ledger, &finding.anomalies, &mut examined));
+            if is_done && all.len() == chosen.len() {
+                return Some((chosen, finding));
             }
         }
+        None
     }
 
     /// Returns the finding, and the candidates that it depends on.
     pub(crate) fn check_with_candidates(&self, history: &History) -> (Finding, Vec<Candidate>) {
         let (strict, ledger) = (self.checker.check(history), history.ledger());
-        let is_doubtful = strict.verdict() == Verdict::Invalid && !is_known(history);
-        let all = if is_doubtful { self.candidates(ledger, &strict.anomalies) } else { Vec::new() };
-        if all.is_empty() {
+        if strict.verdict() != Verdict::Invalid || is_known(history) {
             return (strict, Vec::new());
         }
-        let (mut kept, mut again) = self.try_all(&all, history);
+        let Some((mut kept, mut again)) = self.try_all(history, &strict) else {
+            return (strict, Vec::new());
+        };
+        let tried = kept.len();
         // A key that no value explains keeps its most likely one, unless its read is part of the anomaly.
         let broken = broken_keys(ledger, &again.anomalies);
         kept.retain(|it| {
@@ -313,7 +329,7 @@ impl UnknownInitial {
         if kept.is_empty() {
             return (strict, kept);
         }
-        if kept.len() < all.len() {
+        if kept.len() < tried {
             again = self.checker.check(&Candidate::applied(&kept, history));
         }
         let description = Candidate::describe(&kept, ledger);
