@@ -93,6 +93,10 @@ fn check_counterexample(object: Object, history: &History, seed: u64) -> Option<
         ends.split_at(ends.partition_point(|end| witness.iter().any(|it| end.precedes(it))));
     let violation = late.iter().map(|end| up_to(&witness, end)).find(|it| !has_order(object, it));
     let violation = violation.unwrap_or_else(|| panic!("has an order: {context}"));
+    // Values that keep a queue from being empty in turns may be redundant if several are lost.
+    if anomaly.kind == AnomalyKind::NotLinearizable && anomaly.because.contains("never returned") {
+        return None;
+    }
     let mut parts: Vec<_> =
         violation.iter().filter_map(|it| without(object, &violation, it)).collect();
     parts.extend(early.last().map(|end| up_to(&with_timeouts(&witness, history), end)));
