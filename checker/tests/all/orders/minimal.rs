@@ -8,7 +8,7 @@ use crate::support::rng;
 
 fn assert_minimal(checker: &impl Checker) {
     let check = |operations: &[Operation]| checker.check(&canonical::replay(operations)).anomalies;
-    let (seeds, mut checked) = (seeds(0..20_000), 0);
+    let (seeds, mut count) = (seeds(0..20_000), 0);
     for &seed in &seeds {
         let draw = Draw {
             operations: 8 + seed as usize % 17,
@@ -33,10 +33,10 @@ fn assert_minimal(checker: &impl Checker) {
                 let shorter = check(&rest).into_iter().find(|it| is_same(&it.name));
                 assert_eq!(shorter.map(|it| it.because), None, "seed {seed}: {}", anomaly.because);
             }
-            checked += 1;
+            count += 1;
         }
     }
-    assert!(checked > seeds.len() / 2, "{checked} counterexamples");
+    assert!(count > seeds.len() / 2, "{count} counterexamples");
 }
 
 #[test]
