@@ -262,9 +262,7 @@ impl Selector<'_> {
     }
 
     fn build(&self, property: Property, terms: &CheckSettings) -> Box<dyn Checker> {
-        terms.allowing_unknown_initial(
-            property.definition().order,
-            property.checker_of(self.keyspace.clone(), 0, terms),
-        )
+        let checker = property.checker_of(self.keyspace.clone(), 0, terms);
+        terms.allowing_unknown_initial(property.definition().order, checker)
     }
 }

@@ -47,7 +47,7 @@ impl Strings {
         if self.is_list { Value::List(letters.collect()) } else { Value::Text(text.to_owned()) }
     }
 
-    fn random_text(self, rng: &mut ChaCha8Rng) -> String {
+    fn random_text(rng: &mut ChaCha8Rng) -> String {
         let length = rng.random_range(0..4);
         (0..length).map(|_| *["a", "b", "c", "x"].choose(rng).unwrap()).collect()
     }
@@ -73,7 +73,7 @@ impl Strings {
                     "delete" => held.clear(),
                     _ => {
                         let is_wrong = rng.random_bool(self.wrong_read_ratio);
-                        let text = if is_wrong { self.random_text(rng) } else { held.clone() };
+                        let text = if is_wrong { Strings::random_text(rng) } else { held.clone() };
                         reply = serde_json::to_string(&self.value(&text)).unwrap();
                     }
                 }
@@ -124,7 +124,7 @@ fn a_string_is_invalid_exactly_if_no_initial_value_explains_it() {
             wrong_read_ratio: if seed % 2 == 0 { 0.0 } else { 0.6 },
         };
         let mut rng = rng(seed);
-        let initial = store.random_text(&mut rng);
+        let initial = Strings::random_text(&mut rng);
         let history = store.run(&initial, &mut rng);
         let all = history.operations().iter().filter(|it| it.outcome != Outcome::Fail);
         let all: Vec<&Operation> = all.collect();
@@ -153,7 +153,7 @@ fn a_long_history_of_a_string_is_valid_with_its_initial_value() {
         let store =
             Strings { is_list, pieces, operations: 150, clients: 10, wrong_read_ratio: 0.0 };
         let mut rng = rng(seed);
-        let initial = "x".to_owned() + &store.random_text(&mut rng);
+        let initial = "x".to_owned() + &Strings::random_text(&mut rng);
         let history = store.run(&initial, &mut rng);
         let check = |initial: Option<&Value>| verdict(Property::Linearizability, &history, initial);
         assert_eq!(check(Some(&store.value(&initial))), Valid, "seed {seed}");

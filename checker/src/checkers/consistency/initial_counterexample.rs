@@ -5,7 +5,7 @@
 
 use hashbrown::HashMap;
 
-use super::initial_value::{Evidence, RegisterAccess, UnknownInitial, unnamed_value};
+use super::initial_value::{Access, Evidence, UnknownInitial, unnamed_value};
 use crate::algorithms::initial_value::is_known;
 use crate::canonical;
 use crate::event::Function;
@@ -70,12 +70,8 @@ impl UnknownInitial {
             for anomaly in open {
                 let Some(hypothesis) = hypothesis(anomaly) else { continue };
                 let key = hypothesis.reader.key;
-                if self.add_earlier_update(
-                    ledger,
-                    registers[&key].first_update,
-                    hypothesis,
-                    anomaly,
-                ) {
+                let first_update = registers[&key].first_update;
+                if self.add_earlier_update(ledger, first_update, hypothesis, anomaly) {
                     continue;
                 }
                 // One check can assume only one value for each key.
@@ -116,32 +112,23 @@ impl UnknownInitial {
         let (finding, candidates) = self.check_with_candidates(&alone);
         let unnamed = |reader: &'h Entry| {
             let of_key = registers[&reader.key].entries.iter();
-            let value = unnamed_value(
-                of_key.filter_map(|it| RegisterAccess::of(ledger, ledger.entry(*it))),
-            );
+            let value =
+                unnamed_value(of_key.filter_map(|it| Access::of(ledger, ledger.entry(*it))));
             Hypothesis { reader, value, is_unnamed: true }
         };
-        let mut accesses = entries.iter().filter_map(|it| RegisterAccess::of(ledger, it));
-        let rules_out_nil = |access: &RegisterAccess<'_>| {
-            self.observes_mismatches && access.mismatch == Some(Datum::Nil)
-        };
+        let mut accesses = entries.iter().filter_map(|it| Access::of(ledger, it));
+        let rules_out_nil =
+            |access: &Access<'_>| self.observes_mismatches && access.mismatch == Some(Datum::Nil);
         match (finding.verdict(), candidates.first()) {
             (Verdict::Invalid, _) => None,
             (_, Some(candidate)) => {
-                let at = alone
-                    .ledger()
-                    .entries()
-                    .iter()
-                    .position(|it| it.invoked == candidate.reader.invoked)?;
-                let reader = entries[at];
+                let at = alone.ledger().entries().iter().position(|it| *it == candidate.reader);
+                let reader = entries[at?];
                 if candidate.evidence == Evidence::Mismatch {
                     return Some(unnamed(reader));
                 }
-                Some(Hypothesis {
-                    reader,
-                    value: RegisterAccess::of(ledger, reader)?.found?,
-                    is_unnamed: false,
-                })
+                let value = Access::of(ledger, reader)?.found?;
+                Some(Hypothesis { reader, value, is_unnamed: false })
             }
             // Without an acknowledged operation, the checker has skipped the key.
             (_, None)
@@ -152,7 +139,7 @@ impl UnknownInitial {
             }
             // The checker has assumed another initial value than nil.
             (_, None) => {
-                let may_find_nil = |access: &RegisterAccess<'_>| {
+                let may_find_nil = |access: &Access<'_>| {
                     access.found == Some(Datum::Nil)
                         || self.observes_mismatches
                             && access.mismatch.is_some_and(|it| !it.is_nil())
@@ -236,8 +223,7 @@ fn unite(own: &Anomaly, other: &Anomaly, initial: &str) -> Option<Anomaly> {
 fn registers(ledger: &Ledger) -> Registers {
     let mut registers = Registers::new();
     for key in ledger.by_key(&Keyspace::all()) {
-        let access =
-            |number: &u32| Some((*number, RegisterAccess::of(ledger, ledger.entry(*number))?));
+        let access = |number: &u32| Some((*number, Access::of(ledger, ledger.entry(*number))?));
         if key.entries.iter().all(|number| access(number).is_some()) {
             let updates =
                 key.entries.iter().filter_map(access).filter(|(_, it)| it.written.is_some());

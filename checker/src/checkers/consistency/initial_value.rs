@@ -42,8 +42,7 @@ pub(crate) struct UnknownInitial {
     pub(super) observes_mismatches: bool,
 }
 
-/// The most values that are tried for a key. Only many clients that began at the same time can
-/// produce so many.
+/// The most values that are tried for a key. Only many concurrent clients produce so many.
 pub(super) const CANDIDATES_MAX: usize = 16;
 
 /// A possible initial value of a key, with an operation that may have read it.
@@ -69,9 +68,8 @@ pub(super) enum Evidence {
     Mismatch,
 }
 
-/// The value that an operation read from its register, and the value that it left there, if it
-/// happened.
-pub(super) struct RegisterAccess<'l> {
+/// The value that an operation read from its register, and the value that it wrote, if it happened.
+pub(super) struct Access<'l> {
     pub(super) entry: &'l Entry,
     pub(super) found: Option<Datum>,
     pub(super) written: Option<Datum>,
@@ -79,9 +77,9 @@ pub(super) struct RegisterAccess<'l> {
     pub(super) mismatch: Option<Datum>,
 }
 
-impl RegisterAccess<'_> {
+impl Access<'_> {
     /// Returns `None` if a register has no such operation.
-    pub(super) fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<RegisterAccess<'l>> {
+    pub(super) fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<Access<'l>> {
         let pair = ledger.words().members(entry.argument);
         let is_list = |value: Datum| matches!(value, Datum::List(_));
         let (found, written) = match ledger.function(entry) {
@@ -100,17 +98,15 @@ impl RegisterAccess<'_> {
         };
         let is_mismatch = *ledger.function(entry) == Function::Cas && ledger.was_declined(entry);
         let mismatch = pair.filter(|_| is_mismatch).and_then(<[Datum]>::first).copied();
-        (!found.is_some_and(is_list)).then_some(RegisterAccess { entry, found, written, mismatch })
+        (!found.is_some_and(is_list)).then_some(Access { entry, found, written, mismatch })
     }
 }
 
 /// Returns a value that none of `accesses` reads, writes or expects.
-pub(super) fn unnamed_value<'l>(accesses: impl Iterator<Item = RegisterAccess<'l>>) -> Datum {
-    let named: HashSet<Datum> = accesses
-        .flat_map(|access| [access.found, access.written, access.mismatch])
-        .flatten()
-        .collect();
-    (0..=i64::MAX).map(Datum::Int).find(|it| !named.contains(it)).expect("histories are finite")
+pub(super) fn unnamed_value<'l>(accesses: impl Iterator<Item = Access<'l>>) -> Datum {
+    let named: HashSet<_> = accesses.flat_map(|it| [it.found, it.written, it.mismatch]).collect();
+    let mut values = (0..=i64::MAX).map(Datum::Int);
+    values.find(|it| !named.contains(&Some(*it))).expect("histories are finite")
 }
 
 impl Candidate {
@@ -145,15 +141,11 @@ impl Candidate {
             Evidence::Mismatch => format!("a value other than nil ({when}) {early}"),
         };
         let read = format!("process {} found {found}", reader.process);
-        // Quotes the value for a shell, which would otherwise remove quotes that belong to the
-        // value.
+        // Quotes the value for a shell, which would otherwise remove its own quotes.
         let is_plain = value.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');
         let value = if is_plain { value } else { format!("'{}'", value.replace('\'', r"'\''")) };
-        let option = if *evidence == Evidence::Mismatch {
-            "it with --initial"
-        } else {
-            &format!("--initial {value}")
-        };
+        let is_named = *evidence != Evidence::Mismatch;
+        let option = if is_named { &format!("--initial {value}") } else { "it with --initial" };
         let more = match candidates.len() - 1 {
             0 => String::new(),
             more => format!("; likewise for {}", count(more, "other key")),
@@ -187,11 +179,10 @@ fn explaining_values(
         let at = of.entries.binary_search_by_key(line, |it| ledger.entry(*it).invoked).ok()?;
         let entry = ledger.entry(of.entries[at]);
         // A failed compare-and-set may have read any value.
-        values.extend(RegisterAccess::of(ledger, entry).filter(|it| it.mismatch.is_none())?.found);
+        values.extend(Access::of(ledger, entry).filter(|it| it.mismatch.is_none())?.found);
     }
     for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
-        let is_read =
-            RegisterAccess::of(ledger, entry)?.written.is_some_and(|it| values.contains(&it));
+        let is_read = Access::of(ledger, entry)?.written.is_some_and(|it| values.contains(&it));
         if is_read && !lines.contains(&entry.invoked) {
             return None;
         }
@@ -258,7 +249,7 @@ impl UnknownInitial {
         of: &OfKey,
         is_useful: impl Fn(&Datum) -> bool,
     ) -> Option<Vec<Candidate>> {
-        let accesses = of.entries.iter().map(|it| RegisterAccess::of(ledger, ledger.entry(*it)));
+        let accesses = of.entries.iter().map(|it| Access::of(ledger, ledger.entry(*it)));
         let accesses: Vec<_> = accesses.collect::<Option<_>>()?;
         let writes = accesses.iter().filter_map(|it| Some((it.written?, it.entry)));
         let writes = Overwrites::of(ledger, writes);
@@ -313,12 +304,9 @@ impl UnknownInitial {
     /// Returns the finding, and the candidates that it depends on.
     pub(crate) fn check_with_candidates(&self, history: &History) -> (Finding, Vec<Candidate>) {
         let (strict, ledger) = (self.checker.check(history), history.ledger());
-        if strict.verdict() != Verdict::Invalid || is_known(history) {
-            return (strict, Vec::new());
-        }
-        let Some((mut kept, mut again)) = self.try_all(history, &strict) else {
-            return (strict, Vec::new());
-        };
+        let is_open = strict.verdict() == Verdict::Invalid && !is_known(history);
+        let retried = is_open.then(|| self.try_all(history, &strict)).flatten();
+        let Some((mut kept, mut again)) = retried else { return (strict, Vec::new()) };
         let tried = kept.len();
         // A key that no value explains keeps its most likely one, unless its read is part of the anomaly.
         let broken = broken_keys(ledger, &again.anomalies);

@@ -46,8 +46,8 @@ pub(super) fn infer(table: &mut Table<'_>) {
             let is_default = *value == Datum::Int(0) || defaults.contains(value);
             is_default || is_preloaded && *source == Source::Installed
         });
-        key.maybe_initial
-            .extend(doubted.map(|it| it.0).chain(first(Source::Discarded { is_early: true })));
+        let first_dirty = first(Source::Discarded { is_early: true });
+        key.maybe_initial.extend(doubted.map(|it| it.0).chain(first_dirty));
         key.maybe_initial.sort_unstable();
         key.maybe_initial.dedup();
     }
