@@ -3,6 +3,8 @@
 #[cfg(test)]
 mod agreement;
 #[cfg(test)]
+mod blind_writes;
+#[cfg(test)]
 mod causal;
 #[cfg(test)]
 mod certificates;

@@ -296,7 +296,7 @@ impl Tale {
     }
 }
 
-fn recorded(events: Vec<(u32, Phase, Function, Value)>) -> History {
+pub(crate) fn recorded(events: Vec<(u32, Phase, Function, Value)>) -> History {
     let event = |(at, (process, kind, f, value)): (usize, (u32, Phase, Function, Value))| Event {
         time: at as u64 * 1_000,
         process: Process::Client(process),

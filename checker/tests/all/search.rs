@@ -59,7 +59,7 @@ pub(crate) fn oracle(kind: Kind, history: &History) -> bool {
 type Ways = [Option<bool>; 3];
 
 /// Returns the result of each strategy, and the order found, if there is one.
-fn by_search(kind: Kind, history: &History) -> (Ways, Option<Vec<u32>>) {
+pub(crate) fn by_search(kind: Kind, history: &History) -> (Ways, Option<Vec<u32>>) {
     let ledger = history.ledger();
     let entries: Vec<u32> = (0..ledger.entries().len() as u32).collect();
     match kind.model() {

@@ -9,6 +9,7 @@ mod large;
 mod oracle;
 mod plume;
 mod random;
+mod rechecks;
 mod repeated;
 mod unrequested;
 mod weak_levels;

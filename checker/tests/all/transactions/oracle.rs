@@ -50,8 +50,18 @@ struct Oracle<'h> {
 
 /// Returns whether `history` allows each of [`Level::all`].
 pub(super) fn allowed(history: &History, has_lists: bool) -> Vec<bool> {
+    decide(history, has_lists, vec![false; LEVELS.len()])
+}
+
+/// Returns whether `history` allows `level`.
+pub(super) fn allows(history: &History, has_lists: bool, level: Level) -> bool {
+    let others = LEVELS.iter().map(|it| *it != level).collect();
+    !decide(history, has_lists, others).contains(&false)
+}
+
+/// Decides the levels that are not `allowed` yet.
+fn decide(history: &History, has_lists: bool, mut allowed: Vec<bool>) -> Vec<bool> {
     let oracle = Oracle { all: history.operations().iter().map(parse).collect(), has_lists };
-    let mut allowed = vec![false; LEVELS.len()];
     oracle.extend(&mut Vec::new(), &mut allowed);
     allowed
 }
@@ -77,6 +87,9 @@ fn parse(operation: &Operation) -> Transaction<'_> {
 impl<'h> Oracle<'h> {
     /// Tries `order` and everything that begins with it.
     fn extend<'a>(&'a self, order: &mut Vec<&'a Transaction<'h>>, allowed: &mut [bool]) {
+        if !allowed.contains(&false) {
+            return;
+        }
         let is_absent = |it: &&Transaction<'_>| order.iter().all(|own| !std::ptr::eq(*own, *it));
         let absent: Vec<_> = self.all.iter().filter(is_absent).collect();
         if !absent.iter().any(|it| it.operation.is_ok()) && self.versions_ascend(order) {
