@@ -15,19 +15,25 @@ use crate::support::rng;
 /// For each writer, a key that no other writes. A read of it makes the writer visible.
 const MARKERS: [char; 3] = ['a', 'b', 'c'];
 
-/// Returns a history of blind writes of `x`, whose order only the views of its readers constrain.
+/// Returns a history of blind writes of `x` and `y`, whose order only the views of readers constrain.
 fn rival_writers(rng: &mut ChaCha8Rng) -> History {
     let markers = &MARKERS[..rng.random_range(2..=3)];
     let observe = |markers: &[char], share: f64, rng: &mut ChaCha8Rng| -> String {
         markers.iter().filter(|_| rng.random_bool(share)).map(|it| format!("g{it}1 ")).collect()
     };
-    let mut transactions = Vec::new();
+    let (mut transactions, mut versions) = (Vec::new(), Vec::new());
     for (at, marker) in markers.iter().enumerate() {
-        transactions.push(format!("{}w{marker}1 wx{}", observe(&markers[..at], 0.15, rng), at + 1));
+        let mut steps = format!("{}w{marker}1", observe(&markers[..at], 0.15, rng));
+        for key in ["x", "x", "xy", "xy", "y"][rng.random_range(0..5)].chars() {
+            let version = format!("{key}{}", at + 1);
+            steps = format!("{steps} w{version}");
+            versions.push(version);
+        }
+        transactions.push(steps);
     }
-    for _ in 0..if rng.random_ratio(1, 8) { 3 } else { 2 } {
-        let value = rng.random_range(1..=markers.len());
-        transactions.push(format!("{}gx{value}", observe(markers, 0.5, rng)));
+    for _ in 0..if rng.random_ratio(1, 16) { 3 } else { 2 } {
+        let version = &versions[rng.random_range(0..versions.len())];
+        transactions.push(format!("{}g{version}", observe(markers, 0.5, rng)));
     }
     transactions.shuffle(rng);
     // A process has one transaction in each half.
@@ -51,13 +57,10 @@ fn rival_writers_get_the_verdict_of_the_oracle() {
         let is_allowed = oracle::allows(&history, false, wanted);
         let expected = if is_allowed { Verdict::Valid } else { Verdict::Invalid };
         let context = || format!("seed {seed}, {wanted}\n{}", shown(&history));
-        assert_eq!(judge(&history, wanted).verdict(), expected, "{}", context());
-        if is_allowed {
-            assert_eq!(certified(&history, wanted), expected, "{}", context());
-        }
+        assert_eq!(certified(&history, wanted), expected, "{}", context());
         *(if is_allowed { &mut valid } else { &mut invalid }) += 1;
     }
-    assert!(5 * valid > invalid && 5 * invalid > valid, "{valid} valid, {invalid} invalid");
+    assert!(5 * valid > invalid && 10 * invalid > valid, "{valid} valid, {invalid} invalid");
 }
 
 /// The first reader needs all other writes of `x` before the first one. The second needs one after it.
