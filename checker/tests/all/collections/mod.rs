@@ -255,6 +255,14 @@ fn ordinary_histories_take_few_steps_for_each_operation() {
 }
 
 #[test]
+fn a_long_counter_with_decrements_does_not_run_out_of_indeterminate_adds() {
+    let workload = Workload { seed: 1, operations: 5_000, clients: 5, timeouts: 0.2 };
+    let object = counter(-5, 5);
+    let finding = check(object, &object.history(workload, 0, 0.0), 250_000);
+    assert_eq!(finding.verdict(), Verdict::Valid, "{}", finding.summary);
+}
+
+#[test]
 fn a_wrong_read_among_many_clients_has_a_short_counterexample() {
     let workload = Workload { seed: 3, operations: 1_000, clients: 20, timeouts: 0.0 };
     for (object, values) in [(SET, 50), (Object::Fifo, 200)] {

@@ -258,6 +258,9 @@ impl CounterPlanner {
     }
 
     /// Lists every call that can come next. Prefers the adds that lead to an open result.
+    ///
+    /// Indeterminate adds in both directions can make up for a wrong order until they run out, long
+    /// after the mistake. So a scarce one comes last even if it leads to a result.
     fn list_all(&self, prefix: &Prefix, due: Op, moves: &mut Moves) {
         let (sum, line) = (total(prefix, TOTALS[RISE]) - total(prefix, TOTALS[FALL]), due.returned);
         let [(low, rise), (high, fall)] = [RISE, FALL].map(|it| self.lowest_ceiling(prefix, it));
@@ -287,7 +290,7 @@ impl CounterPlanner {
             let urgency = if add.is_certain() {
                 3 * prefix.delay(line, add.returned)
             } else {
-                100 + 4 * self.scarcity
+                1_500 + 8 * self.scarcity
             };
             let misses = self.fitting(prefix, sum + amount, line).next().is_none();
             let recedes = distance(sum + amount) >= distance(sum);
@@ -313,7 +316,10 @@ impl Planner for CounterPlanner {
     }
 
     fn penalties(&self) -> Penalties {
-        Penalties { rank: 600, cost: 6, indeterminate: 0 }
+        match self.indeterminate_totals {
+            Some(_) => Penalties { rank: 600, cost: 6, indeterminate: 0 },
+            None => Penalties { rank: 600, cost: 1, indeterminate: 2 * self.scarcity },
+        }
     }
 
     fn apply(&self, prefix: &mut Prefix, (index, _): Step) {
