@@ -19,7 +19,8 @@ const MARKERS: [char; 3] = ['a', 'b', 'c'];
 fn rival_writers(rng: &mut ChaCha8Rng) -> History {
     let markers = &MARKERS[..rng.random_range(2..=3)];
     let observe = |markers: &[char], share: f64, rng: &mut ChaCha8Rng| -> String {
-        markers.iter().filter(|_| rng.random_bool(share)).map(|it| format!("g{it}1 ")).collect()
+        let seen = markers.iter().filter(|_| rng.random_bool(share));
+        seen.flat_map(|it| ['g', *it, '1', ' ']).collect()
     };
     let (mut transactions, mut versions) = (Vec::new(), Vec::new());
     for (at, marker) in markers.iter().enumerate() {
