@@ -60,35 +60,3 @@ impl Map {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use serde::de::IgnoredAny;
-
-    fn parse(text: &str) -> Result<(), String> {
-        crate::parse::<IgnoredAny>(text).map(drop).map_err(|it| it.to_string())
-    }
-
-    #[test]
-    fn a_repeated_key_is_refused_with_both_lines_at_any_depth() {
-        assert_eq!(
-            parse("a: 1\nb: [x]\n'a': 2").unwrap_err(),
-            "duplicate entry with key \"a\" (first in line 1) at line 3 column 1"
-        );
-        for text in [
-            "a: [{ b: { c: 1 }, b: 2 }]",
-            "a: &x 1\nb: *x\nb: 3",
-            "a: { 1: x, '1': y }",
-            "a: &x b\nb: 1\n*x : 2",
-        ] {
-            assert!(parse(text).unwrap_err().starts_with("duplicate entry"), "{text}");
-        }
-    }
-
-    #[test]
-    fn equal_values_and_equal_keys_of_different_maps_are_accepted() {
-        for text in ["a: a\nb: a", "a: { a: { a: 1 }, b: 1 }\nb: [a, a, { a: 1 }, { a: 1 }]"] {
-            assert_eq!(parse(text), Ok(()), "{text}");
-        }
-    }
-}

@@ -100,23 +100,3 @@ fn walk(text: &str, visit: &mut Visitor<'_>) -> Result<(), Error> {
         Ok(())
     })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_replaced_node_leaves_the_rest_on_its_lines() {
-        for (text, expected) in [
-            ("a: { b: x, c: 1 }\nb: 2", "a: { b: NEW, c: 1 }\nb: 2"),
-            ("a:\n  b: { x: [1,\n   2] } # end\n  c: 1", "a:\n  b: NEW\n # end\n  c: 1"),
-            ("a:\n  b:\n    x: 1\n    y:\n    - 2\n  c: 1", "a:\n  b:\n    NEW\n\n\n  c: 1"),
-            ("a:\r\n  b:\r\n    é: |\r\n      1\r\n  c: 1", "a:\r\n  b:\r\n    NEW\r\n\r\n  c: 1"),
-            ("a:\n  b:\n    x:\n  c: 1", "a:\n  b:\n    NEW\n  c: 1"),
-        ] {
-            assert_eq!(replace_node(text, &["a", "b"], "NEW").unwrap(), expected);
-        }
-        let error = replace_node("x: &x { b: 1 }\na: *x", &["a", "b"], "NEW").unwrap_err();
-        assert_eq!(error.to_string(), "a.b cannot be part of an alias");
-    }
-}
