@@ -68,7 +68,7 @@ macro_rules! with_runs {
             kind: UnmetDemand,
             meaning: "What the suite checks never happened.",
             cases: "`reap-every` needs a collected tombstone, `scale` a join or leave, `abandon` an abandoned update, \
-                and `http` a fault that affects a request.",
+                a full disk a later write and kill, and `http` a fault that affects a request.",
             remedy: "Run longer, with a load and faults that cause it.",
         }
         NotRecovered "not-recovered" {

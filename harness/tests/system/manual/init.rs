@@ -143,8 +143,10 @@ fn a_server_that_outlives_a_full_disk_must_keep_its_updates_through_a_kill() {
     assert_has(&history, "kept running");
     assert!(!history.contains("had exited"));
     // The primary goes on with a log that no restart will find.
-    let reopen = "            globals()['log'] = open(f'{DIRECTORY}/other', 'ab')\n".to_owned();
-    let here = project_with_full_disk(ON_FULL_DISK, &(reopen + ON_FULL_DISK));
+    let switch = "            globals()['log'] = other\n".to_owned();
+    let here = project_with_full_disk(ON_FULL_DISK, &(switch + ON_FULL_DISK));
+    let two_logs = " as log, open(f'{DIRECTORY}/other', 'ab') as other:";
+    here.write("server.py", &here.read("server.py").replace(" as log:", two_logs));
     assert_has(&here.schism("run suite.yaml --seed 1", 1).out, "lost acknowledged write");
 }
 
@@ -170,7 +172,7 @@ fn a_full_disk_excuses_an_exit_soon_after_it_but_not_a_later_crash() {
             "--seed 1",
             code,
         );
-        assert_eq!(report.contains("exit status: 3"), code == 1, "{report}");
+        assert_eq!(report.contains("exited with code 3"), code == 1, "{report}");
     }
 }
 
