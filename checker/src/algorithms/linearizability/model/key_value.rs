@@ -62,7 +62,7 @@ pub enum Call {
 
 impl KeyValue {
     /// Returns the model of the key that `entries` operate on, or `None` if a text cannot be split
-    /// into pieces unambiguously. *Requires* that the initial value [fits](KeyValue::fits_initial).
+    /// into pieces unambiguously. *Requires* that the initial value passes `fits_initial`.
     pub fn of(ledger: &Ledger, entries: &[u32]) -> Option<KeyValue> {
         let initial = initial_pieces(ledger, entries);
         let written = Written::of(ledger, entries, &initial);
