@@ -149,7 +149,13 @@ rows:
     launches: [python]
     suite:
       workloads: [{ workload: { register: { keys: 1, read-ratio: 0.85, ops-per-key: 5000 } }, clients: 1, rate: 50, timeout: 5s }]
-  - { fault: disk, options: { error: full }, defect: ignores-write-error, found-by: lost-writes, survives: power-loss }
+  - fault: disk
+    options: { error: full }
+    defect: ignores-write-error
+    found-by: lost-writes
+    survives: power-loss
+    # The correct server refuses all updates after a failed write.
+    suite: { cluster: { target: { restart-after-full-disk: true } } }
   - { fault: disk, options: { error: { failing-writes: 1 } }, defect: ignores-write-error, found-by: lost-writes, launches: [dynamic] }
   - { fault: disk, options: { error: { failing-syncs: 1 } }, defect: ignores-fsync-error, found-by: lost-writes, survives: power-loss }
   - fault: disk
