@@ -8,6 +8,7 @@ mod imperfect;
 mod large;
 mod oracle;
 mod plume;
+mod preloaded;
 mod random;
 mod rechecks;
 mod repeated;

@@ -3,12 +3,17 @@
 //! One table serves all levels, so the rule ignores real time here. Ordinary anomalies satisfy it too: an
 //! aborted read looks like a stale read of the initial value. So a read is attributed to any write of its
 //! value that had begun, even a failed or intermediate one, unless the value is a *default*: 0, or a value
-//! that some key held before any write of it began. An early read is also doubted if some key evidently began
-//! with a value, or if it is the key's first read of a discarded write.
+//! that some key held before any write of it began. A key's first early read of a discarded write is
+//! doubted too.
+//!
+//! An early read of an installed write is doubted unless the history looks like one of Elle, which writes
+//! unique values to empty registers. Only then is a written value assumed not to be the initial one. Without
+//! that assumption, the textbook G1c would be unknown.
 
 use std::cell::LazyCell;
+use std::iter::successors;
 
-use hashbrown::HashSet;
+use hashbrown::{HashMap, HashSet};
 use rayon::prelude::*;
 
 use super::{Access, Key, Table, Unwritten};
@@ -31,6 +36,8 @@ pub(super) fn infer(table: &mut Table<'_>) {
     let candidates: Vec<_> = keys.par_iter().map(|key| candidates(table, key)).collect();
     let unexplained = candidates.iter().flatten().filter(|it| matches!(it.1, Source::None { .. }));
     let defaults: HashSet<Datum> = unexplained.map(|(value, _)| *value).collect();
+    let doubts_installed = candidates.iter().flatten().any(|it| it.1 == Source::Installed)
+        && (!defaults.is_empty() || !looks_like_elle(table, &keys, &candidates));
     for (key, candidates) in keys.iter_mut().zip(candidates) {
         let first = |source| candidates.iter().find(|it| it.1 == source).map(|it| it.0);
         if let Some(value) = first(Source::None { is_written: false }) {
@@ -41,10 +48,10 @@ pub(super) fn infer(table: &mut Table<'_>) {
             )));
             continue;
         }
-        let is_preloaded = !defaults.is_empty() || key.unwritten == Unwritten::Elsewhere;
+        let doubts_installed = doubts_installed || key.unwritten == Unwritten::Elsewhere;
         let doubted = candidates.iter().filter(|(value, source)| {
             let is_default = *value == Datum::Int(0) || defaults.contains(value);
-            is_default || is_preloaded && *source == Source::Installed
+            is_default || doubts_installed && *source == Source::Installed
         });
         let first_dirty = first(Source::Discarded { is_early: true });
         key.maybe_initial.extend(doubted.map(|it| it.0).chain(first_dirty));
@@ -54,14 +61,49 @@ pub(super) fn infer(table: &mut Table<'_>) {
     table.keys = keys;
 }
 
-/// Returns the values that `key` may have begun with.
-fn candidates(table: &Table<'_>, key: &Key) -> Vec<(Datum, Source)> {
+/// Whether the registers among `keys` get unique values, and seem to begin empty: a read finds one empty,
+/// or no read suggests otherwise. `candidates` has those of each key.
+fn looks_like_elle(table: &Table<'_>, keys: &[Key], candidates: &[Vec<(Datum, Source)>]) -> bool {
+    let registers = || keys.par_iter().zip(candidates).filter(|(key, _)| !key.is_list);
+    registers().all(|(key, _)| has_unique_writes(key))
+        && (registers().any(|(key, _)| shows_given_value(table, key))
+            || !registers().any(|(key, candidates)| suggests_initial_value(key, candidates)))
+}
+
+/// Whether a read returns the given initial value of `key`, usually nil, and no write can explain that.
+fn shows_given_value(table: &Table<'_>, key: &Key) -> bool {
     let is_given = |access: &&Access| access.value == key.initial;
     let mut given = key.accesses.iter().filter(is_given).filter(|it| !table.has_failed(it.txn));
-    if key.is_list
-        || key.unwritten == Unwritten::Garbage
-        || given.clone().next().is_some() && !given.any(Access::is_write)
-    {
+    given.clone().next().is_some() && !given.any(Access::is_write)
+}
+
+fn has_unique_writes(key: &Key) -> bool {
+    let writes = key.accesses.iter().filter(|it| it.is_write());
+    let mut values: Vec<Datum> = writes.map(|it| it.value).collect();
+    values.sort_unstable();
+    values.array_windows().all(|[value, next]| value != next)
+}
+
+/// Whether the writes of `key`, which must be unique, cannot explain one of its early reads: the write was
+/// discarded, or depends on that read through a chain of updates.
+fn suggests_initial_value(key: &Key, candidates: &[(Datum, Source)]) -> bool {
+    let updates = || key.by_transaction().filter(|steps| !steps[0].is_write());
+    let replaced = |steps: &[Access]| {
+        steps.iter().rfind(|it| it.is_write()).map(|write| (write.value, steps[0].value))
+    };
+    let mut predecessors: Option<HashMap<Datum, Datum>> = None;
+    candidates.iter().any(|(value, source)| {
+        let all = predecessors.get_or_insert_with(|| updates().filter_map(replaced).collect());
+        // Each update is followed only once, so all chains together take linear time.
+        let chain: Vec<Datum> = successors(Some(*value), |it| all.remove(it)).collect();
+        let is_circular = chain.split_last().is_some_and(|(last, rest)| rest.contains(last));
+        is_circular || *source == Source::Discarded { is_early: true }
+    })
+}
+
+/// Returns the values that `key` may have begun with.
+fn candidates(table: &Table<'_>, key: &Key) -> Vec<(Datum, Source)> {
+    if key.is_list || key.unwritten == Unwritten::Garbage || shows_given_value(table, key) {
         return Vec::new();
     }
     let writes = || key.accesses.iter().filter(|it| it.is_write());
