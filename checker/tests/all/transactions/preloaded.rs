@@ -138,3 +138,14 @@ fn a_correct_store_is_not_accused_if_values_repeat_or_no_initial_value_is_writte
     }
     assert!(unknown > seeds.len() / 4, "{unknown}");
 }
+
+#[test]
+fn a_list_that_begins_with_elements_is_unknown() {
+    let nine = || Some(Value::List(vec![Value::Int(9)]));
+    let (kept, lost) = (["rx9", "|", "ax1", "|", "rx91"], ["rx", "|", "ax1", "|", "rx1"]);
+    assert_eq!([kept, lost].map(|it| verdict(&history(&it), nine())), [Unknown; 2]);
+    for initial in [Value::List(Vec::new()), Value::Int(0)] {
+        let verdicts = [kept, lost].map(|it| verdict(&history(&it), Some(initial.clone())));
+        assert_eq!(verdicts, [Invalid, Valid], "{initial}");
+    }
+}

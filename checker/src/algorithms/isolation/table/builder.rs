@@ -57,6 +57,7 @@ impl<'l> Table<'l> {
             .or_else(|| outside_transactions(ledger, scope.unchecked))
             .or(unchecked_selects);
         unknown_writes::apply(&mut table, &unparsed, &scope.suspects);
+        initial::omit_nonempty_lists(&mut table);
         initial::infer(&mut table);
         Ok(table)
     }

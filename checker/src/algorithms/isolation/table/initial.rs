@@ -101,6 +101,19 @@ fn suggests_initial_value(key: &Key, candidates: &[(Datum, Source)]) -> bool {
     })
 }
 
+/// Omits the reads of each list that is given initial elements, because lists are inferred from an empty start.
+pub(super) fn omit_nonempty_lists(table: &mut Table<'_>) {
+    let words = table.ledger.words();
+    let has_elements = |key: &Key| words.members(key.initial).is_some_and(|it| !it.is_empty());
+    for key in table.keys.iter_mut().filter(|key| key.is_list && has_elements(key)) {
+        key.accesses.retain(Access::is_write);
+        key.doubt = Some(Reason::InitialValue.because(
+            "lists in transactions must begin empty; record the initial elements as appends, and \
+             pass --initial nil",
+        ));
+    }
+}
+
 /// Returns the values that `key` may have begun with.
 fn candidates(table: &Table<'_>, key: &Key) -> Vec<(Datum, Source)> {
     if key.is_list || key.unwritten == Unwritten::Garbage || shows_given_value(table, key) {
