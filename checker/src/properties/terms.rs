@@ -39,7 +39,7 @@ impl CheckSettings {
         checker: Box<dyn Checker>,
     ) -> Box<dyn Checker> {
         if self.is_initial_unknown {
-            Box::new(UnknownInitial::new(checker, order, self.failed_cas))
+            Box::new(UnknownInitial::new(checker, order, self.model, self.failed_cas))
         } else {
             checker
         }

@@ -185,6 +185,38 @@ fn an_exported_string_keeps_its_initial_value() {
     assert_eq!(verdict(Property::Linearizability, &exported, Some(&Value::Nil)), Valid);
 }
 
+/// Builds the history of one process from operations such as `read [1]`.
+fn serial(operations: &[&str]) -> History {
+    let events = |operation: &&str| {
+        let argument = if operation.starts_with("read") { "read nil" } else { operation };
+        format!("0 :invoke :{argument}\n0 :ok :{operation}\n")
+    };
+    read(&operations.iter().map(events).collect::<Vec<_>>().concat())
+}
+
+#[test]
+fn a_key_of_a_named_model_may_begin_with_a_list() {
+    let cases: [(ModelName, &[&str], Verdict); 6] = [
+        (ModelName::Register, &["read [7 8]", "write [1]", "read [1]"], Unknown),
+        (ModelName::Register, &["read [7 8]", "read [7]", "write 1"], Invalid),
+        (ModelName::Register, &["write 1", "read [7 8]"], Invalid),
+        (ModelName::KeyValue, &["read [7 8]", "read [7 8]"], Unknown),
+        (ModelName::KeyValue, &["read [7 8]", "read [7]"], Invalid),
+        (ModelName::Set, &["read [7 8]"], Invalid),
+    ];
+    for (model, operations, expected) in cases {
+        let (history, property) = (serial(operations), Property::Linearizability);
+        let settings =
+            CheckSettings { model: Some(model), is_initial_unknown: true, ..<_>::default() };
+        let finding = property.checker(&settings).check(&history);
+        assert_eq!(finding.verdict(), expected, "{model}: {operations:?}");
+        let has_advice = finding.summary.contains("pass --initial '[7,8]'");
+        assert!(has_advice || expected == Invalid, "{}", finding.summary);
+        let proved = verify(&history, &property.certificate(&history, &settings).unwrap());
+        assert_eq!(proved, Ok(expected), "{model}: {operations:?}");
+    }
+}
+
 /// Two registers whose reads may lag, but never go back within a process. Operations do not overlap.
 struct LaggingStore {
     is_transactional: bool,

@@ -21,8 +21,8 @@ impl Property {
             return Some(certificate);
         }
         let (checker, order) = (self.strict_checker(terms), self.definition().order);
-        let (_, candidates) =
-            UnknownInitial::new(checker, order, terms.failed_cas).check_with_candidates(history);
+        let (_, candidates) = UnknownInitial::new(checker, order, terms.model, terms.failed_cas)
+            .check_with_candidates(history);
         if candidates.is_empty() {
             return Some(certificate);
         }

@@ -59,7 +59,7 @@ impl UnknownInitial {
         if finding.anomalies.is_empty() || is_known(history) {
             return;
         }
-        let (ledger, registers) = (history.ledger(), registers(history.ledger()));
+        let (ledger, registers) = (history.ledger(), registers(self, history.ledger()));
         let has_candidates = finding.reasons().contains(&Reason::InitialValue);
         let hypothesis =
             |anomaly: &Anomaly| self.hypothesis(ledger, &registers, anomaly, has_candidates);
@@ -113,10 +113,10 @@ impl UnknownInitial {
         let unnamed = |reader: &'h Entry| {
             let of_key = registers[&reader.key].entries.iter();
             let value =
-                unnamed_value(of_key.filter_map(|it| Access::of(ledger, ledger.entry(*it))));
+                unnamed_value(of_key.filter_map(|it| self.access(ledger, ledger.entry(*it))));
             Hypothesis { reader, value, is_unnamed: true }
         };
-        let mut accesses = entries.iter().filter_map(|it| Access::of(ledger, it));
+        let mut accesses = entries.iter().filter_map(|it| self.access(ledger, it));
         let rules_out_nil =
             |access: &Access<'_>| self.observes_mismatches && access.mismatch == Some(Datum::Nil);
         match (finding.verdict(), candidates.first()) {
@@ -127,7 +127,7 @@ impl UnknownInitial {
                 if candidate.evidence == Evidence::Mismatch {
                     return Some(unnamed(reader));
                 }
-                let value = Access::of(ledger, reader)?.found?;
+                let value = self.access(ledger, reader)?.found?;
                 Some(Hypothesis { reader, value, is_unnamed: false })
             }
             // Without an acknowledged operation, the checker has skipped the key.
@@ -220,10 +220,10 @@ fn unite(own: &Anomaly, other: &Anomaly, initial: &str) -> Option<Anomaly> {
     (witness.len() > own.witness.len()).then(|| Anomaly { witness, because, ..named.clone() })
 }
 
-fn registers(ledger: &Ledger) -> Registers {
+fn registers(wrapper: &UnknownInitial, ledger: &Ledger) -> Registers {
     let mut registers = Registers::new();
     for key in ledger.by_key(&Keyspace::all()) {
-        let access = |number: &u32| Some((*number, Access::of(ledger, ledger.entry(*number))?));
+        let access = |number: &u32| Some((*number, wrapper.access(ledger, ledger.entry(*number))?));
         if key.entries.iter().all(|number| access(number).is_some()) {
             let updates =
                 key.entries.iter().filter_map(access).filter(|(_, it)| it.written.is_some());

@@ -17,11 +17,11 @@ use crate::canonical;
 use crate::event::{Function, Value};
 use crate::finding::{Anomaly, Checker, Finding, Needs, Verdict};
 use crate::gaps::reason::Reason;
-use crate::histories::prose::{count, of_key, shorten};
+use crate::histories::prose::{abbreviate, count, of_key, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, OfKey, Text};
-use crate::model::FailedCas;
+use crate::model::{FailedCas, ModelName};
 
 /// How a property orders operations.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,6 +40,8 @@ pub(crate) struct UnknownInitial {
     order: Order,
     /// Whether the checker concludes from a failed compare-and-set that the value was another.
     pub(super) observes_mismatches: bool,
+    /// The model of all keys, if the user named it and the checker uses it.
+    model: Option<ModelName>,
 }
 
 /// The most values that are tried for a key. Only many concurrent clients produce so many.
@@ -77,9 +79,10 @@ pub(super) struct Access<'l> {
     pub(super) mismatch: Option<Datum>,
 }
 
-impl Access<'_> {
-    /// Returns `None` if a register has no such operation.
-    pub(super) fn of<'l>(ledger: &Ledger, entry: &'l Entry) -> Option<Access<'l>> {
+impl UnknownInitial {
+    /// Returns `None` if a register has no such operation. A read of a list is one only if the user named
+    /// that model; otherwise it lists siblings or elements.
+    pub(super) fn access<'l>(&self, ledger: &Ledger, entry: &'l Entry) -> Option<Access<'l>> {
         let pair = ledger.words().members(entry.argument);
         let is_list = |value: Datum| matches!(value, Datum::List(_));
         let (found, written) = match ledger.function(entry) {
@@ -98,7 +101,8 @@ impl Access<'_> {
         };
         let is_mismatch = *ledger.function(entry) == Function::Cas && ledger.was_declined(entry);
         let mismatch = pair.filter(|_| is_mismatch).and_then(<[Datum]>::first).copied();
-        (!found.is_some_and(is_list)).then_some(Access { entry, found, written, mismatch })
+        let is_register = self.model == Some(ModelName::Register) || !found.is_some_and(is_list);
+        is_register.then_some(Access { entry, found, written, mismatch })
     }
 }
 
@@ -126,7 +130,11 @@ impl Candidate {
         let Some(Candidate { value, reader, evidence, .. }) = candidates.first() else {
             return String::new();
         };
-        let (value, began_at) = (shorten(value), reader.began_at);
+        // `--initial` parses a list as JSON.
+        let is_list = matches!(value, Value::List(_) | Value::Set(_));
+        let json = serde_json::to_string(value).ok().filter(|_| is_list);
+        let value = json.map_or_else(|| shorten(value), |json| abbreviate(&json));
+        let began_at = reader.began_at;
         // Where events have no times, the number of the line stands for it.
         let when = if ledger.is_untimed() {
             format!("line {began_at}")
@@ -165,7 +173,7 @@ impl Candidate {
 /// also one of the counterexample. An initial value can only help if it makes the counterexample valid,
 /// and for that it must be read there.
 fn explaining_values(
-    checker: &dyn Checker,
+    wrapper: &UnknownInitial,
     ledger: &Ledger,
     of: &OfKey,
     anomaly: &Anomaly,
@@ -179,17 +187,17 @@ fn explaining_values(
         let at = of.entries.binary_search_by_key(line, |it| ledger.entry(*it).invoked).ok()?;
         let entry = ledger.entry(of.entries[at]);
         // A failed compare-and-set may have read any value.
-        values.extend(Access::of(ledger, entry).filter(|it| it.mismatch.is_none())?.found);
+        values.extend(wrapper.access(ledger, entry).filter(|it| it.mismatch.is_none())?.found);
     }
     for entry in of.entries.iter().map(|number| ledger.entry(*number)) {
-        let is_read = Access::of(ledger, entry)?.written.is_some_and(|it| values.contains(&it));
+        let is_read = wrapper.access(ledger, entry)?.written.is_some_and(|it| values.contains(&it));
         if is_read && !lines.contains(&entry.invoked) {
             return None;
         }
     }
     let alone = canonical::replay(&anomaly.witness);
     let explains = |initial: &Datum| {
-        checker.check(&alone.clone().starting_with(&ledger.value(*initial))).verdict()
+        wrapper.checker.check(&alone.clone().starting_with(&ledger.value(*initial))).verdict()
             != Verdict::Invalid
     };
     (!explains(&Datum::Nil)).then(|| values.into_iter().filter(explains).collect())
@@ -205,11 +213,16 @@ fn broken_keys(ledger: &Ledger, anomalies: &[Anomaly]) -> HashSet<Option<Text>> 
 }
 
 impl UnknownInitial {
-    /// Wraps `checker`, which requires `order` and was built with `failed_cas`.
-    pub(crate) fn new(checker: Box<dyn Checker>, order: Order, failed_cas: FailedCas) -> Self {
-        let observes_mismatches =
-            failed_cas == FailedCas::ObservedDifference && order == Order::Linearization;
-        UnknownInitial { checker, order, observes_mismatches }
+    /// Wraps `checker`, which requires `order` and was built with `model` and `failed_cas`.
+    pub(crate) fn new(
+        checker: Box<dyn Checker>,
+        order: Order,
+        model: Option<ModelName>,
+        failed_cas: FailedCas,
+    ) -> Self {
+        let is_linear = order == Order::Linearization;
+        let observes_mismatches = is_linear && failed_cas == FailedCas::ObservedDifference;
+        UnknownInitial { checker, order, observes_mismatches, model: model.filter(|_| is_linear) }
     }
 
     /// Returns the candidates of each key that has one of `anomalies` and was not `examined` before.
@@ -226,11 +239,12 @@ impl UnknownInitial {
         }
         let by_key: HashMap<_, _> = anomalies.iter().map(|it| (it.key.as_deref(), it)).collect();
         let is_linear = self.order == Order::Linearization;
-        let has_strings = is_linear && ledger.functions().contains(&Function::Append);
+        let has_strings = self.model == Some(ModelName::KeyValue)
+            || is_linear && ledger.functions().contains(&Function::Append);
         let candidates = |of: &OfKey| {
             let anomaly = by_key.get(&of.key.map(|key| ledger.words().str(key)));
             let anomaly = anomaly.filter(|_| is_linear);
-            let useful = anomaly.and_then(|it| explaining_values(&*self.checker, ledger, of, it));
+            let useful = anomaly.and_then(|it| explaining_values(self, ledger, of, it));
             if useful.as_ref().is_some_and(HashSet::is_empty) {
                 return None;
             }
@@ -249,7 +263,7 @@ impl UnknownInitial {
         of: &OfKey,
         is_useful: impl Fn(&Datum) -> bool,
     ) -> Option<Vec<Candidate>> {
-        let accesses = of.entries.iter().map(|it| Access::of(ledger, ledger.entry(*it)));
+        let accesses = of.entries.iter().map(|it| self.access(ledger, ledger.entry(*it)));
         let accesses: Vec<_> = accesses.collect::<Option<_>>()?;
         let writes = accesses.iter().filter_map(|it| Some((it.written?, it.entry)));
         let writes = Overwrites::of(ledger, writes);
