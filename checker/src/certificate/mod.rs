@@ -28,6 +28,7 @@
 //!
 //! Source: McConnell, Mehlhorn, Näher and Schweitzer, "Certifying Algorithms", 2011, §2.
 
+mod assumption;
 mod balances;
 mod closure;
 mod elements;

@@ -28,7 +28,7 @@ pub struct Refuted {
 }
 
 /// Returns the verdict that `certificate` proves for `history`: the most severe of all keys. Every
-/// key must have a claim.
+/// key must have a claim. The verdict holds under the [assumption](Certificate::assumption) of the certificate.
 pub fn verify(history: &History, certificate: &Certificate) -> Result<Verdict, Refuted> {
     let refuted = |key: &str, why: String| Refuted { key: key.to_owned(), why };
     if certificate.operations != history.ledger().entries().len() {

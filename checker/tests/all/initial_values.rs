@@ -217,6 +217,30 @@ fn a_key_of_a_named_model_may_begin_with_a_list() {
     }
 }
 
+#[test]
+fn a_certificate_states_the_initial_value_that_its_proof_assumes() {
+    let string = serial(&[r#"append "a""#, r#"read "aa""#, r#"read "a""#]);
+    let register = serial(&["read 5", "write 1", "read 1"]);
+    let stale = serial(&["txn [[:w 1 1]]", "txn [[:w 1 2]]", "txn [[:r 1 1]]"]);
+    let (empty, three) = ("assumes that every key began empty", "assumes the initial value 3");
+    for (history, property, initial, expected) in [
+        (&string, "linearizability", None, empty),
+        (&register, "linearizability", Some(Value::Nil), empty),
+        (&register, "linearizability", Some(Value::Int(3)), three),
+        (&register, "causal", Some(Value::Int(3)), three),
+        (&stale, "strict-serializable", None, "holds for every plausible initial value"),
+        (&stale, "strict-serializable", Some(Value::Nil), empty),
+        (&stale, "strict-serializable", Some(Value::Int(3)), three),
+    ] {
+        let settings = CheckSettings { is_initial_unknown: initial.is_none(), ..<_>::default() };
+        let given = history.clone().starting_with(&initial.unwrap_or(Value::Nil));
+        let certificate =
+            property.parse::<Property>().unwrap().certificate(&given, &settings).unwrap();
+        assert_eq!(verify(history, &certificate), Ok(Invalid), "{certificate:?}");
+        assert_eq!(certificate.assumption(history), format!("the proof {expected}"));
+    }
+}
+
 /// Two registers whose reads may lag, but never go back within a process. Operations do not overlap.
 struct LaggingStore {
     is_transactional: bool,

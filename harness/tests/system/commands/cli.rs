@@ -131,7 +131,10 @@ fn a_certificate_holds_for_its_own_history_in_any_format_and_for_no_other() {
     }
     workspace.schism("check h.jsonl -p causal --certificate h.cert", 0);
     let output = workspace.schism("check h.jsonl --verify h.cert", 0).out;
-    assert_eq!(output, "The certificate is verified: h.jsonl is valid (causal).\n");
+    assert_eq!(
+        output,
+        "The certificate is verified: h.jsonl is valid (causal); the proof assumes that every key began empty.\n"
+    );
 }
 
 /// A read that returns 0 before any write.

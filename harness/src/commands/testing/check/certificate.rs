@@ -67,7 +67,8 @@ pub(super) fn issue(
     Ok(None)
 }
 
-/// Verifies the certificate at `path` against `history`. The first returned finding has the proven verdict.
+/// Verifies the certificate at `path` against `history`. The first returned finding has the proven verdict, and its
+/// summary states the initial values that the proof assumes.
 pub(super) fn verify(
     history: &History,
     path: &Path,
@@ -93,7 +94,7 @@ pub(super) fn verify(
             .unwrap_or_else(|| Reason::Unproven.because("the certificate has no claim"))
     });
     let anomalies = if verdict == Verdict::Invalid { anomalies(&certificate) } else { Vec::new() };
-    let proof = Finding::new(property.name(), format!("{name} is verified"));
+    let proof = Finding::new(property.name(), certificate.assumption(history));
     let proof = proof.with_anomalies(anomalies).with_undecided(undecided);
     assert_eq!(proof.verdict(), verdict, "a verified certificate has the verdict of its claims");
     let mut findings = vec![proof];

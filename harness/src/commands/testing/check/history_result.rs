@@ -84,8 +84,10 @@ impl HistoryResult<'_> {
     pub(super) fn verification_text(&self) -> String {
         let (path, property) = (self.history.display(), &self.findings[0].checker);
         let (verdict, gaps) = (self.verdict, self.unknown_reasons_text());
-        let text =
-            format!("The certificate is verified: {path} is {verdict} ({property}).\n{gaps}");
+        let assumption = &self.findings[0].summary;
+        let text = format!(
+            "The certificate is verified: {path} is {verdict} ({property}); {assumption}.\n{gaps}"
+        );
         text.trim_end().to_owned()
     }
 
