@@ -62,12 +62,12 @@ pub(super) fn without<'h>(
             continue;
         };
         let mut pieces = match split_into_pieces(&reply, &known) {
-            Told::Once(pieces) => pieces,
-            Told::Never => {
+            Splits::One(pieces) => pieces,
+            Splits::None => {
                 rest.push(operation);
                 continue;
             }
-            Told::Often => return Err(harmful),
+            Splits::Several => return Err(harmful),
         };
         if let Some(removal) = removal
             && !is_surely_put(pieces.first(), updates)
@@ -110,21 +110,21 @@ fn is_part(piece: &Value, reply: &Value) -> bool {
 }
 
 /// The number of ways in which a reply can be split into pieces.
-enum Told {
+enum Splits {
     /// No way: no order of the whole history explains the reply, whatever is left out.
-    Never,
+    None,
     /// Exactly one way, into these pieces.
-    Once(Vec<Value>),
+    One(Vec<Value>),
     /// Several ways.
-    Often,
+    Several,
 }
 
 /// Splits `reply` into `known` pieces.
-fn split_into_pieces(reply: &Value, known: &HashSet<Item<'_>>) -> Told {
+fn split_into_pieces(reply: &Value, known: &HashSet<Item<'_>>) -> Splits {
     let Value::Text(text) = reply else {
         let pieces = listed(reply);
         let is_written = |piece: &Value| known.contains(&Item::of(piece));
-        return if pieces.iter().all(is_written) { Told::Once(pieces) } else { Told::Never };
+        return if pieces.iter().all(is_written) { Splits::One(pieces) } else { Splits::None };
     };
     let pieces: HashSet<&str> = known.iter().filter_map(written).collect();
     let lengths: BTreeSet<usize> = pieces.iter().map(|piece| piece.len()).collect();
@@ -141,9 +141,9 @@ fn split_into_pieces(reply: &Value, known: &HashSet<Item<'_>>) -> Told {
         }
     }
     match ways[text.len()].0 {
-        0 => return Told::Never,
+        0 => return Splits::None,
         1 => {}
-        _ => return Told::Often,
+        _ => return Splits::Several,
     }
     let (mut place, mut cut) = (text.len(), Vec::new());
     while place > 0 {
@@ -152,7 +152,7 @@ fn split_into_pieces(reply: &Value, known: &HashSet<Item<'_>>) -> Told {
         place -= piece.len();
     }
     cut.reverse();
-    Told::Once(cut)
+    Splits::One(cut)
 }
 
 fn written<'h>(piece: &Item<'h>) -> Option<&'h str> {

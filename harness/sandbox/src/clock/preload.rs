@@ -157,19 +157,19 @@ mod tests {
     use crate::clock::ClockController;
 
     #[test]
-    fn who_has_no_shim_is_told_how_to_get_one() {
-        let told = load(&[], &mut Command::new("date"), Path::new("clock"), None).unwrap_err();
-        assert!(told.to_string().contains("install one (Debian: gcc)"), "{told}");
+    fn a_missing_shim_gives_an_error_with_a_remedy() {
+        let error = load(&[], &mut Command::new("date"), Path::new("clock"), None).unwrap_err();
+        assert!(error.to_string().contains("install one (Debian: gcc)"), "{error}");
     }
 
     #[test]
     fn what_a_command_preloads_already_stays() {
         let home = tempfile::tempdir().unwrap();
-        let hand = ClockController::create(&home.path().join("clock")).unwrap();
+        let clock = ClockController::create(&home.path().join("clock")).unwrap();
         let mut command = Command::new("date");
         command.env(PRELOAD, "other.so");
-        load(b"a shim", &mut command, hand.path(), None).unwrap();
-        let shim = hand.path().canonicalize().unwrap().with_extension("so");
+        load(b"a shim", &mut command, clock.path(), None).unwrap();
+        let shim = clock.path().canonicalize().unwrap().with_extension("so");
         assert_eq!(inherited(&command), Some(format!("{}:other.so", shim.display()).into()));
         assert_eq!(std::fs::read(shim).unwrap(), b"a shim");
         command.env_remove(PRELOAD);
@@ -179,11 +179,11 @@ mod tests {
     #[test]
     fn a_path_the_linker_would_split_is_refused() {
         let home = tempfile::tempdir().unwrap();
-        let hand = ClockController::create(&home.path().join("a clock")).unwrap();
-        let told = load(b"a shim", &mut Command::new("date"), hand.path(), None).unwrap_err();
-        assert!(matches!(told, PreloadError::Path(_)), "{told}");
-        let told =
+        let clock = ClockController::create(&home.path().join("a clock")).unwrap();
+        let error = load(b"a shim", &mut Command::new("date"), clock.path(), None).unwrap_err();
+        assert!(matches!(error, PreloadError::Path(_)), "{error}");
+        let error =
             load(b"a shim", &mut Command::new("date"), Path::new("nowhere"), None).unwrap_err();
-        assert!(told.to_string().starts_with("failed to prepare nowhere: "), "{told}");
+        assert!(error.to_string().starts_with("failed to prepare nowhere: "), "{error}");
     }
 }
