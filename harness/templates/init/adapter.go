@@ -40,11 +40,17 @@ func errorCode(err error) int {
 	}
 }
 
+// record is what a key holds. Its padding is empty, or letters that make the server's files grow.
+type record struct {
+	value   int64
+	padding string
+}
+
 type request struct {
-	Type, Node, Key string
-	Value, From, To int64
-	ID              int64 `json:"msg_id"`
-	TimeoutMS       int64 `json:"timeout_ms"`
+	Type, Node, Key, Padding string
+	Value, From, To          int64
+	ID                       int64 `json:"msg_id"`
+	TimeoutMS                int64 `json:"timeout_ms"`
 }
 
 // serve answers requests until standard input ends.
@@ -63,12 +69,18 @@ func serve() {
 		switch r.Type {
 		case "init":
 			c, err = connect(r.Node, time.Duration(r.TimeoutMS)*time.Millisecond)
-		case "read":
-			reply["value"], err = c.read(r.Key)
-		case "read_replica":
-			reply["value"], err = c.readReplica(r.Key)
+		case "read", "read_replica":
+			read := c.read
+			if r.Type == "read_replica" {
+				read = c.readReplica
+			}
+			var found *record
+			reply["value"] = nil
+			if found, err = read(r.Key); found != nil {
+				reply["value"], reply["padding"] = found.value, found.padding
+			}
 		case "write":
-			err = c.write(r.Key, r.Value)
+			err = c.write(r.Key, record{r.Value, r.Padding})
 		case "delete":
 			err = c.delete(r.Key)
 		case "cas":

@@ -27,12 +27,24 @@ impl<E: std::error::Error> From<E> for Error {
     }
 }
 
+/// What a key holds.
+pub struct Record {
+    pub value: i64,
+    /// Empty, or letters that make the server's files grow.
+    pub padding: String,
+}
+
+fn read_reply(kind: &str, record: Option<Record>) -> Value {
+    let (value, padding) = record.map(|it| (it.value, it.padding)).unzip();
+    json!({ "type": kind, "value": value, "padding": padding })
+}
+
 /// One connection to one node, with the operations on registers.
 pub trait Connection: Sized {
     fn connect(address: SocketAddr, timeout: Duration) -> Result<Self, Error>;
-    fn read(&mut self, key: &str) -> Result<Option<i64>, Error>;
-    fn read_replica(&mut self, key: &str) -> Result<Option<i64>, Error>;
-    fn write(&mut self, key: &str, value: i64) -> Result<(), Error>;
+    fn read(&mut self, key: &str) -> Result<Option<Record>, Error>;
+    fn read_replica(&mut self, key: &str) -> Result<Option<Record>, Error>;
+    fn write(&mut self, key: &str, record: Record) -> Result<(), Error>;
     fn delete(&mut self, key: &str) -> Result<(), Error>;
     fn compare_and_set(&mut self, key: &str, from: i64, to: i64) -> Result<(), Error>;
 }
@@ -46,14 +58,13 @@ fn invoke<C: Connection>(client: &mut Option<C>, request: &Value) -> Result<Valu
             *client = Some(C::connect(from_value(request["node"].clone())?, timeout)?);
             Ok(json!({ "type": "init_ok" }))
         }
-        (Some("read"), Some(client)) => {
-            Ok(json!({ "type": "read_ok", "value": client.read(key)? }))
-        }
+        (Some("read"), Some(client)) => Ok(read_reply("read_ok", client.read(key)?)),
         (Some("read_replica"), Some(client)) => {
-            Ok(json!({ "type": "read_replica_ok", "value": client.read_replica(key)? }))
+            Ok(read_reply("read_replica_ok", client.read_replica(key)?))
         }
         (Some("write"), Some(client)) => {
-            client.write(key, integer("value")?)?;
+            let padding = request["padding"].as_str().unwrap_or_default().to_owned();
+            client.write(key, Record { value: integer("value")?, padding })?;
             Ok(json!({ "type": "write_ok" }))
         }
         (Some("delete"), Some(client)) => {

@@ -29,23 +29,23 @@ func connect(address string, timeout time.Duration) (*client, error) {
 	return &client{address, timeout}, connection.Close()
 }
 
-// read returns the value, or nil if the key does not exist.
-func (c *client) read(key string) (*int64, error) {
-	return parseValue(c.call("GET " + key))
+// read returns the record, or nil if the key does not exist.
+func (c *client) read(key string) (*record, error) {
+	return parseRecord(c.call("GET " + key))
 }
 
 // readReplica returns this node's own copy. If your server has no local reads, return errNotSupported.
-func (c *client) readReplica(key string) (*int64, error) {
+func (c *client) readReplica(key string) (*record, error) {
 	reply, err := c.call("LOCAL " + key)
 	if reply == "NOTREPLICA" {
 		// nil would mean that this node has lost the key.
 		return nil, errNotReplica
 	}
-	return parseValue(reply, err)
+	return parseRecord(reply, err)
 }
 
-func (c *client) write(key string, value int64) error {
-	return c.update(fmt.Sprintf("SET %s %d", key, value))
+func (c *client) write(key string, r record) error {
+	return c.update(strings.TrimSpace(fmt.Sprintf("SET %s %d %s", key, r.value, r.padding)))
 }
 
 // delete removes the key. If your server has no deletes, return errNotSupported.
@@ -97,18 +97,19 @@ func (c *client) call(request string) (string, error) {
 // errorReply matches an empty reply, and one whose first word is in capitals, such as UNKNOWN.
 var errorReply = regexp.MustCompile(`^$|^[A-Z_]+([ :]|$)`)
 
-func parseValue(reply string, err error) (*int64, error) {
+func parseRecord(reply string, err error) (*record, error) {
 	if err != nil || reply == "null" {
 		return nil, err
 	}
 	if errorReply.MatchString(reply) {
 		return nil, fmt.Errorf("error reply %q", reply)
 	}
-	value, err := strconv.ParseInt(reply, 10, 64)
+	number, padding, _ := strings.Cut(reply, " ")
+	value, err := strconv.ParseInt(number, 10, 64)
 	if err != nil {
 		return nil, fmt.Errorf("%q is %w", reply, errCorrupt)
 	}
-	return &value, nil
+	return &record{value, padding}, nil
 }
 
 func main() {

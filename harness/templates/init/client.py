@@ -33,7 +33,9 @@ class Client(adapter.Client):
         return parse_value(reply)
 
     def write(self, request: Message) -> None:
-        if (reply := self.call(f"SET {request['key']} {request['value']}")) != "OK":
+        """Stores `padding`, if the request has one, with the value. It makes the server's files grow."""
+        value = f"{request['value']} {request.get('padding', '')}".strip()
+        if (reply := self.call(f"SET {request['key']} {value}")) != "OK":
             raise RuntimeError(f"unexpected reply {reply!r}")
 
     def delete(self, request: Message) -> None:
@@ -67,9 +69,10 @@ def parse_value(reply: str) -> Message:
     """Parses the reply to a read. A first word in capitals, such as UNKNOWN, is an error."""
     if re.match(r"[A-Z_]+([ :]|$)", reply):
         raise RuntimeError(reply)
-    if not re.fullmatch(r"null|-?[0-9]{1,18}", reply):
+    value, _, padding = reply.partition(" ")
+    if not re.fullmatch(r"null|-?[0-9]{1,18}", value):
         raise Corrupt(repr(reply))
-    return {"value": None if reply == "null" else int(reply)}
+    return {"value": None if value == "null" else int(value), "padding": padding}
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use adapter::{Connection, Error};
+use adapter::{Connection, Error, Record};
 
 /// One connection to one node. Turn off your driver's retries: they can apply a write twice.
 struct Client {
@@ -24,22 +24,22 @@ impl Connection for Client {
         Ok(Client { address, timeout })
     }
 
-    /// Returns the value, or `None` if the key does not exist.
-    fn read(&mut self, key: &str) -> Result<Option<i64>, Error> {
-        parse_value(&self.call(&format!("GET {key}\n"))?)
+    /// Returns the record, or `None` if the key does not exist.
+    fn read(&mut self, key: &str) -> Result<Option<Record>, Error> {
+        parse_record(&self.call(&format!("GET {key}\n"))?)
     }
 
     /// Returns this node's own copy. If your server has no local reads, return `Error::NotSupported`.
-    fn read_replica(&mut self, key: &str) -> Result<Option<i64>, Error> {
+    fn read_replica(&mut self, key: &str) -> Result<Option<Record>, Error> {
         match self.call(&format!("LOCAL {key}\n"))?.as_str() {
             // `None` would mean that this node has lost the key.
             "NOTREPLICA" => Err(Error::NotReplica),
-            reply => parse_value(reply),
+            reply => parse_record(reply),
         }
     }
 
-    fn write(&mut self, key: &str, value: i64) -> Result<(), Error> {
-        self.update(&format!("SET {key} {value}\n"))
+    fn write(&mut self, key: &str, Record { value, padding }: Record) -> Result<(), Error> {
+        self.update(&format!("SET {key} {}\n", format!("{value} {padding}").trim_end()))
     }
 
     /// If your server has no deletes, return `Error::NotSupported`.
@@ -81,12 +81,15 @@ impl Client {
 }
 
 /// Parses the reply to a read. A first word in capitals, such as UNKNOWN, is an error.
-fn parse_value(reply: &str) -> Result<Option<i64>, Error> {
+fn parse_record(reply: &str) -> Result<Option<Record>, Error> {
     let word = reply.split([' ', ':']).next().unwrap_or_default();
     if !word.is_empty() && word.chars().all(|it| it.is_ascii_uppercase() || it == '_') {
         return Err(Error::Indefinite(reply.to_owned()));
     }
-    serde_json::from_str(reply).map_err(|_| Error::Corrupt(format!("{reply:?}")))
+    let (value, padding) = reply.split_once(' ').unwrap_or((reply, ""));
+    let value: Option<i64> =
+        serde_json::from_str(value).map_err(|_| Error::Corrupt(format!("{reply:?}")))?;
+    Ok(value.map(|value| Record { value, padding: padding.to_owned() }))
 }
 
 fn main() -> io::Result<()> {

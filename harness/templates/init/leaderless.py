@@ -6,7 +6,7 @@ Each key is on three nodes, and a request needs two of them. The highest version
 is a version without a value. Nodes fetch each other's changes in the background.
 Requests and replies are lines of text:
 
-    SET key value     OK
+    SET key value     OK; the value is the rest of the line
     DEL key           OK
     GET key           the value, or null
     LOCAL key         this node's own copy of the value, or NOTREPLICA
@@ -153,7 +153,7 @@ async def handle(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> 
             if line.startswith("["):
                 reply = json.dumps(serve_peer(*json.loads(line)))
             else:
-                reply = await serve_client(*line.split()[:3])
+                reply = await serve_client(*line.strip().split(maxsplit=2))
             writer.write(f"{reply}\n".encode())
 
 

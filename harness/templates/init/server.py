@@ -5,7 +5,7 @@ Usage: server.py ADDRESS PRIMARY_ADDRESS DATA_DIRECTORY
 Backups forward requests to the primary, and copy its data twice a second.
 Requests and replies are lines of text:
 
-    SET key value     OK
+    SET key value     OK; the value is the rest of the line
     DEL key           OK
     CAS key old new   OK, or MISMATCH if the value is not old
     GET key           the value, or null
@@ -28,7 +28,7 @@ import time
 
 ADDRESS, PRIMARY = [(ip, int(port)) for ip, port in (it.split(":") for it in sys.argv[1:3])]
 DIRECTORY = sys.argv[3]
-data: dict[str, int | None] = {}
+data: dict[str, str] = {}
 update_lock = threading.Lock()
 
 
@@ -42,7 +42,7 @@ def recover() -> None:
     os.fsync(os.open(DIRECTORY, os.O_RDONLY))
 
 
-def store(changes: dict[str, int | None]) -> None:
+def store(changes: dict[str, str]) -> None:
     """Logs changes before readers see them. The leading newline ends any torn record."""
     log.write(f"\n{json.dumps(changes)}\n".encode())
     log.flush()
@@ -52,7 +52,7 @@ def store(changes: dict[str, int | None]) -> None:
 
 def execute(request: str) -> str:
     """Executes a request on this node's copy."""
-    command, *arguments = request.split()
+    command, *arguments = request.strip().split(maxsplit=2 if request.startswith("SET") else 3)
     if command == "ROLE":
         return "primary" if ADDRESS == PRIMARY else "backup"
     if command in ("SET", "DEL", "CAS"):
@@ -60,15 +60,15 @@ def execute(request: str) -> str:
         if not update_lock.acquire(timeout=0.2):
             return "UNAVAILABLE"
         try:
-            if command == "CAS" and data.get(arguments[0]) != int(arguments[1]):
+            if command == "CAS" and data.get(arguments[0]) != arguments[1]:
                 return "MISMATCH"
-            store({arguments[0]: None if command == "DEL" else int(arguments[-1])})
+            store({arguments[0]: "null" if command == "DEL" else arguments[-1]})
             return "OK"
         except OSError:  # the disk is full, but the log's buffer may reach it later
             return "UNKNOWN"
         finally:
             update_lock.release()
-    return json.dumps(data.copy() if command == "DUMP" else data.get(arguments[0]))
+    return json.dumps(data.copy()) if command == "DUMP" else data.get(arguments[0], "null")
 
 
 def forward(request: str) -> str:

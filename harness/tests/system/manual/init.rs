@@ -333,7 +333,7 @@ fn a_client_that_never_reads_a_value_or_never_reaches_a_node_is_not_valid() {
     here.write("suite.yaml", &suite.replace("quiesce: 30s", "quiesce: 3s"));
     let client = here.read("client.py");
     for (correct, mistake, message) in [
-        ("int(reply)", "int(reply, reply)", "TypeError"),
+        ("int(value)", "int(value, value)", "TypeError"),
         ("(ip, port)", "(ip, port + ip.endswith('.3'))", "n3 was not tested"),
     ] {
         here.write("client.py", &client.replacen(correct, mistake, 1));

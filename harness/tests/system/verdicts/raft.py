@@ -139,7 +139,7 @@ class Node(asyncio.DatagramProtocol):
     def apply(self, commit: int) -> None:
         for _, request, command in self.log[self.commit + 1 : commit + 1]:
             self.commit += 1
-            reply = self.execute(*command.split())
+            reply = self.execute(*command.split(maxsplit=2 if command.startswith("SET") else 3))
             if (future := self.waiting.pop(request, None)) and not future.done():
                 future.set_result(reply)
 
