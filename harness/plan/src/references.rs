@@ -42,8 +42,9 @@ pub fn register(file: Option<&str>, text: &str) {
             }
             secrets::add_document(&document);
         }
-        // The syntax error will quote the text, so its secrets must still be masked.
-        Err(_) => secrets::add_document(&text.into()),
+        // A text past the size limit is not quoted.
+        Err(_) if text.len() > yaml::BYTES_MAX => {}
+        Err(_) => secrets::add_malformed_yaml(text),
     }
 }
 

@@ -72,6 +72,11 @@ pub fn add_document(document: &Value) {
     }
 }
 
+/// Registers the secrets of a text that is not valid YAML, which its syntax error will quote.
+pub fn add_malformed_yaml(text: &str) {
+    Registry::update(|it| it.add_literals(literal::in_malformed_yaml(text), None));
+}
+
 /// Registers the secrets of a command line.
 pub fn add_arguments(words: &[String]) {
     Registry::update(|it| it.add_literals(literal::in_arguments(words), None));

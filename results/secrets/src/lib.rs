@@ -18,7 +18,9 @@ mod registry;
 mod stream;
 
 pub use detect::{has_private_key, is_secret_file, is_secret_variable, mentions_secret};
-pub use given::{add_arguments, add_document, add_yaml_file, for_child, take_inherited};
+pub use given::{
+    add_arguments, add_document, add_malformed_yaml, add_yaml_file, for_child, take_inherited,
+};
 pub use reference::{
     Reference, insert_references, references, resolve_references, with_references,
 };

@@ -4,6 +4,7 @@
 
 use std::path::Path;
 
+use regex_lite::Regex;
 use serde_yaml::Value;
 
 use crate::detect::{is_secret_name, is_trivial, looks_random, secret_parts};
@@ -26,6 +27,24 @@ pub(crate) struct Literal {
 pub(crate) fn in_document(document: &Value) -> Vec<Literal> {
     let mut found = Vec::new();
     visit("", document, &mut found);
+    found
+}
+
+/// Returns the secrets of a text that is not valid YAML. Its scalars are read as one list, so that an option or a key
+/// still labels the value after it.
+pub(crate) fn in_malformed_yaml(text: &str) -> Vec<Literal> {
+    let scalar =
+        Regex::new(r#""[^"\n]*"|'[^'\n]*'|[^"',\[\]{}\n]+"#).expect("it is a valid pattern");
+    let (mut found, mut label) = (Vec::new(), "");
+    visit("", &text.into(), &mut found);
+    for scalar in scalar.find_iter(text) {
+        let word = scalar.as_str().trim_start();
+        let word = word.strip_prefix("- ").unwrap_or(word).trim().trim_matches(['"', '\'']);
+        if !word.is_empty() && word != ":" {
+            visit(label, &word.split(" #").next().unwrap_or(word).into(), &mut found);
+            label = word.rsplit(' ').next().unwrap_or(word).trim_end_matches(':');
+        }
+    }
     found
 }
 
@@ -213,6 +232,23 @@ mod tests {
         ] {
             assert_eq!(first(document), Some((name.into(), "made-up-1".into())), "{document}");
         }
+    }
+
+    #[test]
+    fn a_secret_is_found_in_a_file_with_a_syntax_error() {
+        for (text, secret) in [
+            ("start: [server, --api-token, made-up-1}", "made-up-1"),
+            ("start: [server --api-token, made-up-1 # rotated", "made-up-1"),
+            (r#"start: ["server" "--api-token" "made-up-1"]"#, "made-up-1"),
+            ("start: [server, --password, 'made, up 1']]", "made, up 1"),
+            ("start: ['server, --api-token, made-up-1]", "made-up-1"),
+            ("start:\n  - --api-token\n\t- made-up-1", "made-up-1"),
+            (r#"{ "password": "made up 1" ]"#, "made up 1"),
+        ] {
+            assert!(serde_yaml::from_str::<Value>(text).is_err(), "{text}");
+            assert!(in_malformed_yaml(text).iter().any(|it| it.value == secret), "{text}");
+        }
+        assert_eq!(in_malformed_yaml("register: { ops-per-key: 50, keyspace: long-lived-1 ]"), []);
     }
 
     #[test]
