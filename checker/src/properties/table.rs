@@ -19,7 +19,7 @@ macro_rules! property_table {
                 |cx| Box::new(cx.terms.linearizability(cx.keyspace));
             /// A read returns what was acknowledged before it began, or something newer.
             StaleReads: named("stale-reads").on(&["register", "mv-register", "set", "custom"]),
-                |cx| Box::new(StaleReads::new(cx.keyspace));
+                |cx| Box::new(StaleReads::new(cx.keyspace).with_conflicts(cx.terms.conflicts));
             /// Every acknowledged write is still on the replicas at the end, unless a later write
             /// replaced it.
             LostWrites: named("lost-writes")

@@ -1,6 +1,6 @@
 //! Tests which earlier updates of a register an update must win over.
 
-use checker::{Checker, Conflicts, History, LostWrites, Reason, Resurrection, Verdict};
+use checker::{Checker, Conflicts, History, LostWrites, Reason, Resurrection, StaleReads, Verdict};
 use rand::RngExt;
 use serde_json::{Value, json};
 use test_size::scaled;
@@ -70,7 +70,7 @@ fn violations<C: Checker>(script: &str, checker: impl Fn(Conflicts) -> C) -> Str
 }
 
 #[test]
-fn a_write_is_lost_only_to_one_that_it_must_win_over() {
+fn a_write_is_lost_or_missed_only_for_one_that_it_must_win_over() {
     for (updates, copy, expected) in [
         ("1 n1 write 1; 2 n2 write 2", "1", "II--"),
         ("1 n1 write 1; 2 n1 write 2", "1", "III-"),
@@ -99,6 +99,9 @@ fn a_write_is_lost_only_to_one_that_it_must_win_over() {
     ] {
         let script = format!("{updates}; 9 n1 read-replica {copy}");
         let found = violations(&script, |rule| LostWrites::new("k").with_conflicts(rule));
+        assert_eq!(found, expected, "{script}");
+        let script = format!("{updates}; 9 n3 read {copy}");
+        let found = violations(&script, |rule| StaleReads::new("k").with_conflicts(rule));
         assert_eq!(found, expected, "{script}");
     }
 }

@@ -47,7 +47,7 @@ pub(crate) use excuses::Excuses;
 pub(crate) use key::{Act, Key, Role};
 pub(crate) use origin::Origins;
 pub(crate) use overwrites::Overwrites;
-pub(crate) use register::lost_write;
+pub(crate) use register::{lost_write, missed_write};
 pub(crate) use removals::{Removals, Return, takes_away};
 pub(crate) use set::{Classes, Held};
 pub(crate) use siblings::{Fates, RequiredWrites};

@@ -11,8 +11,22 @@ use crate::histories::prose::{LabelledOperations, shorten};
 use crate::ledger::{Datum, Ledger};
 use crate::operation::Operation;
 
+/// An acknowledged write that must have replaced the value that a read shows.
+pub(crate) struct MissedWrite<'h> {
+    pub(crate) write: Act<'h>,
+    /// The writes that can have written the value shown.
+    able: Vec<Act<'h>>,
+    winner: Option<Winner<'h>>,
+}
+
 /// Returns an anomaly if an acknowledged write of `key` must have replaced what `copy` holds.
 pub(crate) fn lost_write<'h>(key: &Key<'h>, copy: &Act<'h>) -> Option<Anomaly> {
+    let MissedWrite { write, able, winner } = missed_write(key, copy)?;
+    Some(explain(&able, &write, copy, winner))
+}
+
+/// Returns the write that `copy` misses under the key's rule for conflicts.
+pub(crate) fn missed_write<'h>(key: &Key<'h>, copy: &Act<'h>) -> Option<MissedWrite<'h>> {
     let value = copy.entry.replied()?;
     let writes = || key.acts().filter(Act::is_overwrite);
     let mut able: Vec<Act<'_>> = writes()
@@ -36,7 +50,7 @@ pub(crate) fn lost_write<'h>(key: &Key<'h>, copy: &Act<'h>) -> Option<Anomaly> {
         // The winner over the last of them is the one that explains the loss.
         winner = able.last().and_then(|write| winners.first_over(write));
     }
-    Some(explain(&able, &winner.map_or(lost, |it| it.update), copy, winner))
+    Some(MissedWrite { write: winner.map_or(lost, |it| it.update), able, winner })
 }
 
 fn is_empty(ledger: &Ledger, value: Datum) -> bool {

@@ -6,7 +6,7 @@
 //!
 //! | key | a read misses an update if |
 //! |---|---|
-//! | register | the update began after the value shown had certainly been written |
+//! | register | the update began after the value shown had certainly been written, and must win over it |
 //! | set | the element is not shown |
 //! | siblings | the value is not shown, and no update may have replaced it |
 //!
@@ -23,7 +23,9 @@
 use hashbrown::HashMap;
 
 use crate::AnomalyKind;
-use crate::algorithms::durability::{Act, Key, Origins, Overwrites, RequiredWrites, Role, Usage};
+use crate::algorithms::durability::{
+    Act, Conflicts, Key, Origins, Overwrites, RequiredWrites, Role, Usage, missed_write,
+};
 use crate::finding::{Anomaly, Checker, Finding, Needs};
 use crate::histories::prose::{LabelledOperations, count, ms, shorten};
 use crate::history::History;
@@ -36,12 +38,19 @@ use crate::zones::{self, Zoned};
 /// Checks that reads see what had been acknowledged before they began.
 pub struct StaleReads {
     keyspace: Keyspace,
+    conflicts: Conflicts,
 }
 
 impl StaleReads {
     /// Checks the registers, siblings and sets of `keyspace`.
     pub fn new(keyspace: impl Into<Keyspace>) -> StaleReads {
-        StaleReads { keyspace: keyspace.into() }
+        StaleReads { keyspace: keyspace.into(), conflicts: Conflicts::RealTime }
+    }
+
+    /// Sets which updates of a register must win over earlier ones. By default all do.
+    #[must_use]
+    pub fn with_conflicts(self, conflicts: Conflicts) -> StaleReads {
+        StaleReads { conflicts, ..self }
     }
 }
 
@@ -57,7 +66,7 @@ impl Checker for StaleReads {
     fn check(&self, history: &History) -> Finding {
         let history = &*history.with_final_client_reads();
         let (mut judged, mut stale, mut reads) = (Vec::new(), Vec::new(), 0);
-        for key in Key::all(history, &self.keyspace) {
+        for key in Key::resolving(history, &self.keyspace, self.conflicts) {
             let clients = key.acts().filter(Act::is_coordinated);
             let (asked, sights) = (clients.clone().count(), clients.filter(Act::is_sight));
             let sights: Vec<Act<'_>> = sights.collect();
@@ -67,7 +76,15 @@ impl Checker for StaleReads {
             let usage = Usage::of(&key);
             let judgement = usage.unknown(&key).map_or_else(
                 || {
-                    let found = stale_reads(&key, usage, &sights);
+                    let mut found = stale_reads(&key, usage, &sights);
+                    if usage == Usage::Register && self.conflicts != Conflicts::RealTime {
+                        // Another rule can only withdraw what real time has found.
+                        found.retain_mut(|stale| {
+                            missed_write(&key, &stale.read)
+                                .map(|it| stale.missed = it.write)
+                                .is_some()
+                        });
+                    }
                     let unsourced = Origins::of(&key).first_fault(sights.iter().copied());
                     let first = found.first().map(|first| first.anomaly(history.ledger()));
                     stale.extend(found);

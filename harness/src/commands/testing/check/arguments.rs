@@ -42,7 +42,7 @@ pub(crate) struct CheckArguments {
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
     pub(super) failed_cas_observes: bool,
-    /// When a later write of a register must win over an earlier one; used by lost-writes and resurrection
+    /// When a later write of a register must win over an earlier one; used by lost-writes, resurrection and stale-reads
     #[arg(long, value_name = "RULE", conflicts_with = "verify", value_parser = conflicts_parser())]
     conflicts: Option<Conflicts>,
     /// Ignore the values that updates return; use only their success
@@ -257,11 +257,12 @@ impl CheckArguments {
                 "{option} only affects linearizability: it needs -p linearizability"
             );
         }
-        let uses_conflicts =
-            is_requested(Property::LostWrites) || is_requested(Property::Resurrection);
+        let uses_conflicts = [Property::LostWrites, Property::Resurrection, Property::StaleReads]
+            .into_iter()
+            .any(is_requested);
         ensure!(
             self.conflicts.is_none() || uses_conflicts,
-            "--conflicts needs -p lost-writes or -p resurrection"
+            "--conflicts needs -p lost-writes, -p resurrection or -p stale-reads"
         );
         let uses_bank = is_requested(Property::Bank) || is_requested(Property::ConstantSum);
         ensure!(self.bank().is_unknown() || uses_bank || properties.is_empty(), BANK_OPTIONS_ERROR);
