@@ -19,13 +19,16 @@ const LETTERS: usize = 4000;
 
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-/// Encodes `number` with its letters.
-pub fn fill(number: i64) -> String {
+/// Returns the letters that follow `number`.
+pub(crate) fn letters(number: i64) -> String {
     let mut bytes = [0; LETTERS];
     ChaCha8Rng::seed_from_u64(number.cast_unsigned()).fill_bytes(&mut bytes);
-    let letters = bytes.iter().map(|byte| char::from(ALPHABET[usize::from(byte % 64)]));
-    let begin = format!("{number} ");
-    begin.chars().chain(letters).collect()
+    bytes.iter().map(|byte| char::from(ALPHABET[usize::from(byte % 64)])).collect()
+}
+
+/// Encodes `number` with its letters.
+pub fn fill(number: i64) -> String {
+    format!("{number} {}", letters(number))
 }
 
 /// Decodes `text`, and verifies its letters.

@@ -83,7 +83,13 @@ impl Driver for LoginDriver {
         }
         let has_sets = datatype == Datatype::Set;
         let etcd = |login, reads, conditions| {
-            Arc::new(EtcdConnector { login, datatype, reads, conditions })
+            Arc::new(EtcdConnector {
+                login,
+                datatype,
+                reads,
+                conditions,
+                long_values: options.long_values,
+            })
         };
         let postgres =
             |login, is_impatient| Arc::new(PostgresConnector { login, has_sets, is_impatient });
@@ -101,7 +107,7 @@ impl Driver for LoginDriver {
             Protocol::Postgres => postgres(login, false),
             Protocol::PostgresImpatient => postgres(login, true),
             Protocol::Command(words) => {
-                Arc::new(CommandConnector::new(words, datatype, login).with_quorums(options))
+                Arc::new(CommandConnector::new(words, datatype, login).with_options(options))
             }
             Protocol::Resp => unreachable!("Resp supports no operation: its target has the driver"),
         }

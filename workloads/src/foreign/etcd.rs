@@ -21,6 +21,7 @@ use super::{Leadership, Login, definite};
 use crate::client::{BoxFuture, Client, Completion, Connecting, Connector};
 use crate::elements::integer;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
+use crate::filler;
 use crate::generator::Invocation;
 use crate::objects::fields;
 use crate::property::Datatype;
@@ -32,6 +33,7 @@ pub(super) struct EtcdConnector {
     pub(super) reads: Reads,
     /// How many conditions each write has. 0: it is no transaction.
     pub(super) conditions: usize,
+    pub(super) long_values: bool,
 }
 
 struct KeyClient {
@@ -39,6 +41,7 @@ struct KeyClient {
     datatype: Datatype,
     reads: Reads,
     conditions: usize,
+    long_values: bool,
     timeout: Duration,
     is_usable: bool,
 }
@@ -52,8 +55,16 @@ impl Connector for EtcdConnector {
             let etcd =
                 tokio::time::timeout(timeout, EtcdClient::log_in(address, &self.login)).await?;
             let etcd = etcd.map_err(std::io::Error::other)?;
-            let EtcdConnector { datatype, reads, conditions, .. } = *self;
-            let client = KeyClient { etcd, datatype, reads, conditions, timeout, is_usable: true };
+            let EtcdConnector { datatype, reads, conditions, long_values, .. } = *self;
+            let client = KeyClient {
+                etcd,
+                datatype,
+                reads,
+                conditions,
+                long_values,
+                timeout,
+                is_usable: true,
+            };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
@@ -107,7 +118,8 @@ impl KeyClient {
                 Ok((value, Some(version)))
             }
             (Function::Write, Value::Int(number)) => {
-                let text: Bytes = number.to_string().into();
+                let encode = if self.long_values { filler::fill } else { |it: i64| it.to_string() };
+                let text: Bytes = encode(*number).into();
                 if self.conditions == 0 {
                     self.etcd.set(&name, &text).await?;
                 } else {
@@ -148,7 +160,8 @@ impl KeyClient {
         if self.datatype != Datatype::Set {
             let found = self.etcd.get(key, reads).await?;
             let version = found.as_ref().map_or(0, |found| found.revision).to_string();
-            return Ok((found.map_or(Value::Nil, |it| Value::Int(integer(&it.value))), version));
+            let decode = if self.long_values { filler::number } else { integer };
+            return Ok((found.map_or(Value::Nil, |it| Value::Int(decode(&it.value))), version));
         }
         // `0` is the character after `/`.
         let (first, end) = ([key, &b"/"[..]].concat().into(), [key, &b"0"[..]].concat().into());

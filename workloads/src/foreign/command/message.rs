@@ -20,6 +20,9 @@ pub(crate) struct Reply {
     /// `None`: the field is missing. `null` is a value.
     #[serde(default, deserialize_with = "given")]
     pub(super) value: Option<Json>,
+    /// What the server had stored after the value. A client need not return it.
+    #[serde(default)]
+    padding: Option<String>,
     #[serde(default)]
     pub(super) version: Option<String>,
     #[serde(default)]
@@ -55,6 +58,17 @@ impl Reply {
         Ok(reply)
     }
 
+    /// Turns a reply into a corrupt value if it has a padding other than the one that was written with its value.
+    pub(super) fn verify_padding(&mut self, padding_of: impl Fn(Option<i64>) -> Option<String>) {
+        let Some(found) = self.padding.take().filter(|it| !it.is_empty()) else { return };
+        let value = self.value.clone().unwrap_or_default();
+        if padding_of(value.as_i64()).as_ref() != Some(&found) {
+            let text =
+                format!("{value} with {} bytes of another padding: {found:.40}", found.len());
+            *self = Reply { r#type: "error".into(), corrupt: true, text, ..Reply::default() };
+        }
+    }
+
     /// Returns the indefinite error that stands for a missing reply.
     pub(super) fn timeout() -> Reply {
         Reply { r#type: "error".into(), text: "no reply in time".into(), ..Reply::default() }
@@ -77,4 +91,28 @@ impl Reply {
 
 fn given<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Json>, D::Error> {
     Json::deserialize(deserializer).map(Some)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_padding_that_differs_from_the_written_one_is_corrupt() {
+        for (fields, is_corrupt) in [
+            (r#""value":7"#, false),
+            (r#""value":7,"padding":"""#, false),
+            (r#""value":7,"padding":"abc""#, false),
+            (r#""value":null,"padding":null"#, false),
+            (r#""value":7,"padding":"ab""#, true),
+            (r#""value":8,"padding":"abc""#, true),
+            (r#""value":null,"padding":"abc""#, true),
+        ] {
+            let line = format!(r#"{{"type":"read_ok","in_reply_to":1,{fields}}}"#);
+            let mut reply = Reply::parse(&line).unwrap();
+            reply.verify_padding(|value| (value == Some(7)).then(|| "abc".to_owned()));
+            let error = reply.error().filter(|it| it.0.starts_with(CorruptValues::ERROR_PREFIX));
+            assert_eq!(error.is_some(), is_corrupt, "{fields}");
+        }
+    }
 }

@@ -38,6 +38,7 @@ use self::shared::{Mode, Program, SharedConnection, SharedProcess};
 use super::Login;
 use crate::client::{BoxFuture, Client, Completion, Connecting, Connector};
 use crate::driver::ClientOptions;
+use crate::filler;
 use crate::generator::Invocation;
 use crate::json::{EXACT, exact};
 use crate::property::Datatype;
@@ -75,6 +76,7 @@ pub(super) struct CommandConnector {
     login: Login,
     /// The fields `r` and `w` of each request, if the workload sets them.
     quorums: Map<String, Json>,
+    long_values: bool,
     /// Whether each connection has a process group of its own, even if the program can multiplex.
     is_exclusive: bool,
 }
@@ -85,6 +87,7 @@ pub(super) struct CommandClient {
     timeout: Duration,
     datatype: Datatype,
     quorums: Map<String, Json>,
+    long_values: bool,
     is_usable: bool,
     has_sent: bool,
     /// Whether the node refused the first request with `reconnect`, so that reconnecting to it is futile.
@@ -130,13 +133,20 @@ impl Connector for CommandConnector {
 impl CommandConnector {
     pub(super) fn new(words: &[String], datatype: Datatype, login: Login) -> CommandConnector {
         let program = Program::of(words);
-        CommandConnector { program, datatype, login, quorums: Map::new(), is_exclusive: false }
+        CommandConnector {
+            program,
+            datatype,
+            login,
+            quorums: Map::new(),
+            long_values: false,
+            is_exclusive: false,
+        }
     }
 
-    pub(super) fn with_quorums(self, options: ClientOptions) -> CommandConnector {
+    pub(super) fn with_options(self, options: ClientOptions) -> CommandConnector {
         let levels = [("r", options.r), ("w", options.w)].into_iter();
         let quorums = levels.filter_map(|(name, level)| Some((name.to_owned(), json!(level?))));
-        CommandConnector { quorums: quorums.collect(), ..self }
+        CommandConnector { quorums: quorums.collect(), long_values: options.long_values, ..self }
     }
 
     /// Returns a connector whose clients are killed when they are dropped. Nothing else closes the
@@ -163,6 +173,7 @@ impl CommandConnector {
             timeout,
             datatype,
             quorums: self.quorums.clone(),
+            long_values: self.long_values,
             is_usable: true,
             has_sent: false,
             is_elsewhere: false,
@@ -274,7 +285,13 @@ impl CommandClient {
         } else if *value != Value::Nil {
             message["value"] = json!(value);
         }
+        let is_long = self.long_values;
+        let padding_of = |number: Option<i64>| number.filter(|_| is_long).map(filler::letters);
+        if let Some(padding) = padding_of(value.number()) {
+            message["padding"] = padding.into();
+        }
         let mut reply = self.request(&name, message).await?;
+        reply.verify_padding(padding_of);
         let is_mismatch = match reply.error() {
             Some(_) => matches!(reply.code, KEY_DOES_NOT_EXIST | PRECONDITION_FAILED),
             None => reply.value == Some(false.into()),
