@@ -22,6 +22,7 @@ use rand::rngs::ChaCha8Rng;
 use crate::activity::FullActivity;
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
+use crate::rereads::{checked_share, read_of_key, with_rereads};
 use crate::{
     Datatype, Generator, Invocation, KeyProperty, Variation, Workload, WorkloadInfo,
     WorkloadOptions, property,
@@ -62,7 +63,13 @@ impl Workload for CasRegisterOptions {
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let keys = ActiveKeys::new(&self.keyspace, self.keys as usize, self.ops_per_key);
-        Box::new(CasGenerator { rng, keys, options: self.clone(), latest: BTreeMap::new() })
+        let reads = checked_share(self.read_ratio, self.properties());
+        with_rereads(rng, reads, read_of_key, |rng| CasGenerator {
+            rng,
+            keys,
+            options: self.clone(),
+            latest: BTreeMap::new(),
+        })
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {

@@ -37,6 +37,8 @@ impl Invocation {
 ///
 /// Deterministic: the same seed, with the same calls in the same order, gives the same operations.
 pub trait Generator: Send {
+    /// Announces the node that gets the next operation.
+    fn set_next_node(&mut self, _node: &str) {}
     /// Returns the next operation for `worker` (a number from zero, stable for the whole run), or
     /// `None` when `worker` has nothing left to do.
     fn next(&mut self, worker: u32) -> Option<Invocation>;

@@ -79,6 +79,7 @@ pub mod register;
 pub mod registry;
 mod reply_parts;
 pub mod request_error;
+mod rereads;
 pub mod set;
 pub mod spec;
 pub mod test_template;

@@ -22,6 +22,7 @@ use crate::keys::ActiveKeys;
 use crate::overwriting::{Overwriting, unchecked_deletes};
 use crate::property::{Datatype, panel};
 use crate::registry::WorkloadOptions;
+use crate::rereads::{checked_share, read_of_key, with_rereads};
 use crate::variation::Variation;
 use crate::{Workload, WorkloadInfo};
 
@@ -61,7 +62,8 @@ impl Workload for MvRegisterOptions {
         let MvRegisterOptions { keyspace, keys, ops_per_key, lives, .. } = self;
         let keys = ActiveKeys::new(keyspace, *keys as usize, *ops_per_key).with_lives(*lives);
         let MvRegisterOptions { read_ratio, delete_ratio, .. } = *self;
-        Box::new(Overwriting {
+        let reads = checked_share(self.read_ratio, self.properties());
+        with_rereads(rng, reads, read_of_key, |rng| Overwriting {
             rng,
             keys,
             infos_per_key: None,

@@ -26,6 +26,7 @@ use crate::keys::ActiveKeys;
 use crate::overwriting::{Overwriting, unchecked_deletes};
 use crate::property::{Datatype, KeyProperty, panel};
 use crate::registry::WorkloadOptions;
+use crate::rereads::{checked_share, read_of_key, with_rereads};
 use crate::variation::Variation;
 use crate::write_once::WriteOnce;
 use crate::{Workload, WorkloadInfo};
@@ -47,7 +48,8 @@ key_options! {
     /// so that its tombstone can be collected.
     lives as "lives": u64 = 1 in 1..=1_000_000,
     ;
-    /// Whether values are padded with 4000 verified bytes, to detect corruption.
+    /// Whether values are padded with 4000 verified bytes, so that servers compact their files and corruption shows.
+    /// The bundled store, `etcd`, `s3` and subprocess clients pad.
     long_values: bool,
     /// For the bundled store: whether values have a distant expiry time, and deletes make them expire.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -56,7 +58,13 @@ key_options! {
     /// acknowledgement. The ratios and the limits per key then have no effect.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     write_once: bool,
-    /// Which earlier updates an update must win over, for `lost-writes` and `resurrection`: all (`real-time`),
+    /// Whether only the keys in use are read, and no retired ones, as when stale reads are counted.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    fresh_reads_only: bool,
+    /// Whether R + W > N with strict quorums. Adds `stale-reads` to `checkers`, which checks the reads during the run.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    quorums_overlap: bool,
+    /// Which earlier updates an update must win over, for `lost-writes`, `resurrection` and `stale-reads`: all (`real-time`),
     /// all unless a clock was skewed (`wall-clock`), those that its node had seen (`logical-clock`), or those
     /// that its client had seen (`session`).
     #[serde(skip_serializing_if = "crate::options::is_default")]
@@ -111,6 +119,15 @@ impl RegisterOptions {
         ))
     }
 
+    /// Returns the properties of `checkers`, and the one that overlapping quorums add.
+    fn all_properties(&self) -> Vec<KeyProperty> {
+        let mut properties = self.properties().to_vec();
+        if self.quorums_overlap && !properties.contains(&KeyProperty::StaleReads) {
+            properties.push(KeyProperty::StaleReads);
+        }
+        properties
+    }
+
     fn has_deletes(&self) -> bool {
         !self.write_once && (self.delete_ratio > 0.0 || self.lives > 1)
     }
@@ -144,13 +161,18 @@ impl Workload for RegisterOptions {
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let RegisterOptions { keyspace, keys, ops_per_key, lives, .. } = self;
+        let reads = if self.write_once { WriteOnce::READ_RATIO } else { self.read_ratio };
+        let reads =
+            if self.fresh_reads_only { 0.0 } else { checked_share(reads, &self.all_properties()) };
         if self.write_once {
-            return Box::new(WriteOnce::new(rng, keyspace, *keys as usize));
+            return with_rereads(rng, reads, read_of_key, |rng| {
+                WriteOnce::new(rng, keyspace, *keys as usize)
+            });
         }
         let keys = ActiveKeys::new(keyspace, *keys as usize, *ops_per_key).with_lives(*lives);
         let RegisterOptions { infos_per_key, read_ratio, delete_ratio, .. } = *self;
         let infos_per_key = Some(infos_per_key);
-        Box::new(Overwriting {
+        with_rereads(rng, reads, read_of_key, |rng| Overwriting {
             rng,
             keys,
             infos_per_key,
@@ -161,7 +183,7 @@ impl Workload for RegisterOptions {
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        panel(self.properties(), &self.describe(), replicas, budget, self.conflicts)
+        panel(&self.all_properties(), &self.describe(), replicas, budget, self.conflicts)
     }
 
     fn gaps(&self, history: &History) -> Vec<Gap> {
@@ -173,6 +195,16 @@ impl Workload for RegisterOptions {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn overlapping_quorums_add_the_check_of_reads() {
+        for (overlap, expected) in [(false, 0), (true, 1)] {
+            let text = format!("{{ quorums-overlap: {overlap}, checkers: [lost-writes] }}");
+            let options: RegisterOptions = serde_yaml::from_str(&text).unwrap();
+            let checkers = options.checkers(3, &Budget::default());
+            assert_eq!(checkers.iter().filter(|it| it.name() == "stale-reads").count(), expected);
+        }
+    }
 
     #[test]
     fn final_reads_are_limited_only_without_a_checker_that_needs_them() {

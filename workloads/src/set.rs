@@ -21,6 +21,7 @@ use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::property::{Datatype, panel};
 use crate::registry::WorkloadOptions;
+use crate::rereads::{checked_share, read_of_key, with_rereads};
 use crate::variation::Variation;
 use crate::{Workload, WorkloadInfo, options};
 
@@ -91,7 +92,12 @@ impl Workload for SetOptions {
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let SetOptions { keyspace, keys, ops_per_key, read_ratio, .. } = self;
         let keys = ActiveKeys::new(keyspace, *keys as usize, *ops_per_key);
-        Box::new(SetGenerator { rng, keys, read_ratio: *read_ratio })
+        let reads = checked_share(self.read_ratio, self.properties());
+        with_rereads(rng, reads, read_of_key, |rng| SetGenerator {
+            rng,
+            keys,
+            read_ratio: *read_ratio,
+        })
     }
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {

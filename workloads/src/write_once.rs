@@ -20,6 +20,8 @@ pub(crate) struct WriteOnce {
 }
 
 impl WriteOnce {
+    pub(crate) const READ_RATIO: f64 = 0.5;
+
     pub(crate) fn new(rng: ChaCha8Rng, keyspace: &str, keys: usize) -> WriteOnce {
         WriteOnce { rng, keyspace: keyspace.to_owned(), keys, writes: 0, unread: Vec::new() }
     }

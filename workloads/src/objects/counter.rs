@@ -9,6 +9,7 @@ use rand::RngExt;
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::reply_parts::SplitReply;
+use crate::rereads::{checked_share, read_of_key, with_rereads};
 use crate::{
     ChaCha8Rng, Datatype, FinalReads, Generator, Invocation, Variation, Workload, WorkloadInfo,
     WorkloadOptions,
@@ -46,7 +47,12 @@ impl Workload for CounterOptions {
 
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let keys = ActiveKeys::new(&self.keyspace, self.keys as usize, self.ops_per_key);
-        Box::new(CounterGenerator { rng, keys, options: self.clone() })
+        let reads = checked_share(self.read_ratio, self.properties());
+        with_rereads(rng, reads, read_of_key, |rng| CounterGenerator {
+            rng,
+            keys,
+            options: self.clone(),
+        })
     }
 
     fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {

@@ -138,7 +138,12 @@ impl Workload for TransactionWorkload {
     fn generator(&self, rng: ChaCha8Rng) -> Box<dyn Generator> {
         let database = format!("{}:all", self.keyspace);
         match self.pattern {
-            Pattern::Random(mix) => Box::new(random::RandomGenerator::new(rng, database, mix)),
+            Pattern::Random(mix) => {
+                let reads = if self.pattern.has_predicates() { 0.0 } else { mix.read_ratio };
+                crate::rereads::with_rereads(rng, reads, random::read_of_first_write, |rng| {
+                    random::RandomGenerator::new(rng, database, mix)
+                })
+            }
             Pattern::LongFork { keys, read_ratio } => {
                 let window = keys.cast_signed();
                 Box::new(LongForkGenerator { rng, database, window, read_ratio, next_key: 0 })

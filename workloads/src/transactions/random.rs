@@ -7,10 +7,11 @@
 //! In `predicate`, a key of this generator is a value that rows share. A read selects those rows, and a write
 //! inserts another.
 
+use checker::Event;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
-use super::micro_op::{Action, MicroOp, transaction};
+use super::micro_op::{Action, MicroOp, decode, transaction};
 use crate::generator::{Generator, Invocation};
 
 /// The shapes that a varying mix cycles through, as divisors of `keys`, `writes_per_key` and `max_length`.
@@ -91,6 +92,12 @@ impl RandomGenerator {
         }
         MicroOp { action: self.mix.write, ..MicroOp::write(*key, writes.cast_signed()) }
     }
+}
+
+/// Returns a transaction that reads the first key which the one in `event` has written.
+pub(super) fn read_of_first_write(event: &Event) -> Option<Invocation> {
+    let write = decode(&event.value)?.into_iter().find(|step| !step.is_read())?;
+    Some(transaction(event.key.as_ref()?, [MicroOp::read(write.key)]))
 }
 
 impl Generator for RandomGenerator {

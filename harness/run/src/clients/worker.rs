@@ -69,7 +69,12 @@ impl Worker {
             slot.await_resumed().await; // A fault may have paused this node's clients.
             let (node, client) = slot.connection();
             let next = if client.is_read_only() { Generator::next_read } else { Generator::next };
-            let Some(invocation) = next(&mut **lock(&generator), number) else { break };
+            let invocation = {
+                let mut generator = lock(&generator);
+                generator.set_next_node(node);
+                next(&mut **generator, number)
+            };
+            let Some(invocation) = invocation else { break };
             let mut event = invoke_event(process, node, &invocation);
             event.waited = due.map_or(0, |due| due.elapsed().as_nanos() as u64); // How late it starts.
             record(&recorder, &generator, &mut event)?;

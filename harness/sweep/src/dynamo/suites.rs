@@ -249,7 +249,8 @@ impl Experiments<'_> {
                 "count-siblings": true, "checkers": ["lost-writes", "convergence"],
             } });
         }
-        let mut options = json!({ "keyspace": name, "checkers": REGISTER_CHECKERS });
+        let mut options =
+            json!({ "keyspace": name, "checkers": REGISTER_CHECKERS, "fresh-reads-only": true });
         if keyspace.experiment == Experiment::Freshness {
             // On average, a read then follows its write by one link delay.
             let keys = (setup.mean_delay_ms() * f64::from(keyspace.rate) / 1e3) as u64;
