@@ -19,7 +19,7 @@ const LAYERS: &[(&str, &str)] = &[
     (
         "harness/run/src",
         "history progress clients evidence nemesis supervisor timeline quiesce final_reads probes \
-         full_disk checking lost_host conductor pipeline",
+         full_disk empty_disk checking lost_host conductor pipeline",
     ),
     ("harness/src", "output options commands"),
 ];

@@ -13,6 +13,7 @@ use results::known::find_hidden_anomalies;
 use workloads::CheckerCommand;
 
 use crate::clients::local_reads;
+use crate::empty_disk::account_for_empty_disks;
 use crate::evidence;
 use crate::final_reads::unconfirmed::downgrade_unconfirmed_losses;
 use crate::full_disk::downgrade_full_disk_failures;
@@ -62,6 +63,10 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
     }
     findings.extend(check_final_reads_finished(history));
     findings.extend(evidence::check_evidence(plan, history));
+    // The bundled store is known to rejoin by itself.
+    if suite.cluster.target().info.needs_sandbox {
+        account_for_empty_disks(history, &mut findings);
+    }
     for finding in &mut findings {
         finding.waive(&plan.suite.waive);
     }

@@ -26,6 +26,7 @@
 pub mod checking;
 pub mod clients;
 pub mod conductor;
+mod empty_disk;
 pub mod evidence;
 pub mod final_reads;
 mod full_disk;

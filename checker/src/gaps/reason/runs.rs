@@ -76,6 +76,11 @@ macro_rules! with_runs {
             meaning: "The cluster did not serve again after the faults.",
             remedy: "Raise `timeouts.recovery`, or set `expect-recovery: false`.",
         }
+        EmptyDiskRefused "empty-disk-refused" {
+            kind: Symptom,
+            meaning: "A node never served again after a `wipe`. The server may need an operator's step for that.",
+            remedy: "Take that step in the target's `start` if the file `{{home}}/wiped` exists, or remove the `wipe`.",
+        }
         NotConverged "not-converged" {
             kind: Symptom,
             meaning: "The replicas did not converge before the final reads.",
