@@ -88,6 +88,7 @@ impl PlannedFault {
 pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     let (mut planned, mut unplaced) = (Vec::new(), Vec::new());
     let mut entries = select_entries(suite, seed);
+    entries.retain(|(spec, _)| suite.faults[*spec].left_to_other_seeds(seed.0).is_none());
     // The sorts are stable. Faults that no other may overlap come first. Next come those that move keys between nodes,
     // because a partition that isolates a key's replicas must know where they are by then.
     entries.sort_by_key(|(spec, _)| !suite.faults[*spec].has_tag(FaultTag::ChangesPlacement));

@@ -39,7 +39,9 @@ fn draw_survivable_runs(seeds: std::ops::Range<u64>) -> BTreeSet<String> {
             let needs_overlap =
                 judges.iter().any(|it| ["stale-reads", "pipelines"].contains(&it.name()));
             let is_strict = recipe.get("sloppy quorums").is_none_or(|it| it == "no");
-            let forgets = recipe.values().any(|it| it == "power-loss-after-restart");
+            let forgets = recipe
+                .values()
+                .any(|it| ["power-loss-after-restart", "full-disks"].contains(&&**it));
             assert_eq!(needs_overlap, r + w > n && is_strict && !forgets, "{recipe:?}");
             assert!(is_strict || plan.suite.cluster.hint_age.is_none(), "{recipe:?}");
             assert!(w > 1 || !(has("wipe") || has("corruption") || has("replace")), "{recipe:?}");

@@ -9,10 +9,10 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_du
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
-use super::{BUILT_IN_SCENARIOS, ScenarioAct, ScenarioStep};
+use super::{BUILT_IN_SCENARIOS, Rotation, ScenarioAct, ScenarioStep};
 use crate::fault::{
-    ActInfo, AtOnce, CommonOptions, DrawContext, Fault, FaultInfo, FaultOptions, FaultTag,
-    NodeSelection, OptionsInfo, TimedAct, fault_options,
+    ActInfo, AtOnce, CommonOptions, DrawContext, Fault, FaultInfo, FaultOptions, FaultSpec,
+    FaultTag, NodeSelection, OptionsInfo, TimedAct, fault_options,
 };
 use crate::schema::values::DurationText;
 use crate::suite::{
@@ -38,6 +38,9 @@ fault_options! {
         /// Skips this entry if the target cannot report its leader; default: false.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         if_leader: bool,
+        /// Runs this entry only with some seeds: `2/3` means 2, 5, 8 and so on; default: all.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        rotation: Option<Rotation>,
         /// Abandons a round when one `await` takes this long; default: none.
         #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
         #[schemars(with = "DurationText")]
@@ -56,9 +59,13 @@ impl ScenarioSpec {
         named.filter(|_| self.steps.is_empty()).unwrap_or(&self.steps)
     }
 
+    fn name(&self) -> String {
+        self.name.clone().unwrap_or_else(|| format!("of {} steps", self.steps.len()))
+    }
+
     fn act(&self, suite: &Suite, seed: u64) -> ScenarioAct {
         ScenarioAct {
-            name: self.name.clone().unwrap_or_else(|| format!("of {} steps", self.steps.len())),
+            name: self.name(),
             reserved: suite.node_names(), // A step may target any node, so other faults may kill or pause none.
             nodes: suite.nodes_or_all(&self.nodes),
             seed,
@@ -68,6 +75,27 @@ impl ScenarioSpec {
             round: None, // If set, all rounds would repeat the random choices of that round.
             live_tags: None, // Only `schism up` sets this, to the kinds of faults that its running cluster supports.
             steps: self.steps().to_vec(),
+        }
+    }
+}
+
+impl FaultSpec {
+    /// If this entry is a scenario that only other seeds run, returns a description that names them.
+    pub fn left_to_other_seeds(&self, seed: u64) -> Option<String> {
+        let scenario = self.options::<Scenario>()?;
+        let seeds = scenario.rotation.filter(|it| !it.includes(seed))?.describe_seeds();
+        let time = scenario.at.map_or_default(|at| format!(" at {at:?}"));
+        Some(format!("the scenario {}{time}, which runs with the seeds {seeds}", scenario.name()))
+    }
+
+    /// Returns this entry for every seed.
+    #[must_use]
+    pub fn without_rotation(&self) -> FaultSpec {
+        match self.options::<Scenario>() {
+            Some(scenario) => {
+                FaultSpec::new::<Scenario>(ScenarioSpec { rotation: None, ..scenario.clone() })
+            }
+            None => self.clone(),
         }
     }
 }

@@ -174,3 +174,16 @@ lagging-follower:
   - sleep: 300ms
   - stop: kill
   - await: recovery
+
+# One node misses updates because its disk is full, and then all disks are. The servers must accept updates again
+# once there is space.
+full-disks:
+  - start: { disk: { nodes: first, error: full } }
+  - sleep: 1500ms
+  - stop: disk
+  - await: recovery
+  - start: { disk: { nodes: all, at-once: all, error: full, optional: true } }
+  - sleep: 1500ms
+  - stop: disk
+  - await: recovery
+  - await: { operations: { count: 50, names: [update] } }

@@ -7,6 +7,7 @@ mod description;
 mod entry;
 mod fault_step;
 pub mod live;
+mod rotation;
 mod validate;
 
 use std::collections::BTreeMap;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::entry::Scenario;
 pub use self::fault_step::FaultStep;
+pub use self::rotation::Rotation;
 pub use self::validate::{validate, validate_step};
 use crate::fault::selector::{NodeBindings, Selector};
 use crate::fault::{FaultTag, FilePattern, selector};

@@ -204,6 +204,7 @@ unwritable:
   Fault.restart.program: the program that the nodes run
   Fault.reweigh.weight: random
   Fault.scenario.overtime|timeout: no limit
+  Fault.scenario.rotation: every seed
   Fault.swap-disks.nodes: any two nodes
   Load.rate: no limit
   Timeouts.startup|connect|final-reads: the limit differs between the waits of one run

@@ -52,7 +52,7 @@ pub(super) fn from_suite(suite: &Suite) -> Vec<FaultCandidate> {
     let candidates = suite.faults.iter().enumerate().map(|(index, spec)| FaultCandidate {
         label: format!("{} (faults[{index}] of {})", spec.kind(), suite.suite),
         weight: 1,
-        spec: spec.clone(),
+        spec: spec.without_rotation(),
     });
     candidates.collect()
 }

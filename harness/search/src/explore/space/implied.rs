@@ -82,6 +82,7 @@ pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String>
         let implies_part = |existing: &&FaultSpec| {
             // The existing fault must hit as many nodes or more (`as u8` ranks that), as larger crashes lose more data.
             kinds.contains(&existing.kind())
+                && (fills_disk(existing) || !fills_disk(part))
                 && (existing.kind() == "partition" || blast_radius(existing) as u8 >= at_once as u8)
         };
         let kind = kinds[0];
@@ -91,6 +92,11 @@ pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String>
         })
     });
     lacking.unique().collect()
+}
+
+/// A server that survives other disk errors may still be meant to refuse updates after a full disk.
+fn fills_disk(fault: &FaultSpec) -> bool {
+    fault.options::<Disk>().is_some_and(|disk| matches!(disk.error, DiskError::Full))
 }
 
 /// Returns the kinds of faults that each imply `fault`. Error messages suggest the first.
