@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use anyhow::Result;
+use checker::notes::NodeWrites;
 use plan::Plan;
 use plan::fault::{Breakpoint, CorruptionMode, FilePattern};
 use plan::seed::Seed;
@@ -146,6 +147,12 @@ impl Disk<'_> {
     /// the plan has a fault that intercepts file operations, and that the target supports this.
     pub fn count_operations(&mut self, pattern: &FilePattern) -> Result<u64> {
         self.node.runner.request(MachineRequest::CountFileOperations(pattern.clone()))
+    }
+
+    /// Returns what the server has written since the start of the run, or `None` if the harness does not see that.
+    pub fn writes(&mut self) -> Result<Option<NodeWrites>> {
+        let counts: Option<_> = self.node.runner.request(MachineRequest::CountWrites)?;
+        Ok(counts.map(|(bytes, replaced_files)| NodeWrites { bytes, replaced_files }))
     }
 
     /// Kills a node when it hits `breakpoint`. The node need not be running yet.

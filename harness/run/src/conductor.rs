@@ -19,7 +19,7 @@ use crate::quiesce::await_quiescence;
 use crate::quiesce::slow_start::await_responsive_nodes;
 use crate::supervisor::{
     LeaderChanges, MachineLoad, RunContext, Supervisor, assertions, await_ready_nodes,
-    await_restarted_nodes_stable, idle_replicas,
+    await_restarted_nodes_stable, idle_replicas, record_disk_writes,
 };
 use crate::timeline::container_workloads::ContainerWorkloads;
 use crate::timeline::run_timeline;
@@ -56,6 +56,9 @@ impl<'r> Conductor<'r> {
         let limitations = &supervisor.cluster.target.info.unchecked_limitations;
         for subject in containers.not_checked.iter().chain(limitations) {
             recorder.record_unchecked(subject)?;
+        }
+        for subject in plan.suite.faults.iter().filter_map(|it| it.left_to_other_seeds(plan.seed)) {
+            recorder.record_unchecked(&subject)?;
         }
         // Record the *backends*, which by design get no client requests, so that the report does not call them idle.
         idle_replicas::record_backends(supervisor)?;
@@ -109,6 +112,7 @@ impl<'r> Conductor<'r> {
         if let Some(reason) = find_read_outside_disk_after_fault(&mut supervisor.cluster)? {
             recorder.record_gap(Reason::DataOutsideDisk.because(&reason))?;
         }
+        record_disk_writes(supervisor)?;
         if let Some(changes) = leaders.summarize(&supervisor.cluster).await {
             recorder.record_note(&changes)?;
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
-use checker::notes::{Backends, Leaders, Phase};
+use checker::notes::{Backends, DiskWrites, Leaders, NodeWrites, Phase};
 use checker::{FaultWindow, History};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
@@ -35,6 +35,9 @@ pub struct Exercised {
     /// The nodes of roles without clients. Their traffic comes from other nodes, and is not observed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub backends: Vec<String>,
+    /// What each server wrote to its disk. Empty if that was not observed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub disk_writes: BTreeMap<String, NodeWrites>,
 }
 
 impl Exercised {
@@ -42,6 +45,7 @@ impl Exercised {
         let mut exercised = Exercised {
             leader_changes: history.notes_of::<Leaders>().next().map(|it| it.changes),
             backends: history.notes_of::<Backends>().flat_map(|it| it.nodes).collect(),
+            disk_writes: history.notes_of::<DiskWrites>().flat_map(|it| it.0).collect(),
             ..Exercised::default()
         };
         let periods = fault_periods(history);
@@ -84,6 +88,11 @@ impl Exercised {
         self.sent_during_faults += other.sent_during_faults;
         self.ok_during_faults += other.ok_during_faults;
         self.abandoned += other.abandoned;
+        for (node, writes) in other.disk_writes {
+            let sum = self.disk_writes.entry(node).or_default();
+            sum.bytes += writes.bytes;
+            sum.replaced_files += writes.replaced_files;
+        }
         let got_traffic = |node: &mut String| !other.nodes_without_traffic.contains(node);
         self.nodes_without_success.extend(self.nodes_without_traffic.extract_if(.., got_traffic));
         let unserving = [other.nodes_without_traffic, other.nodes_without_success].concat();
@@ -140,6 +149,26 @@ impl fmt::Display for Exercised {
         if !self.nodes_without_success.is_empty() {
             write!(f, " · nothing succeeded on {}", self.nodes_without_success.join(", "))?;
         }
+        if !self.disk_writes.is_empty() {
+            write!(f, " · {}", describe_writes(&self.disk_writes))?;
+        }
         Ok(())
     }
+}
+
+/// Returns a text such as `written: 5.1 MB on n1, 0.3 MB on n2 · replaced: 3 files on n1`.
+fn describe_writes(nodes: &BTreeMap<String, NodeWrites>) -> String {
+    let size = |bytes: u64| match bytes {
+        ..1_000_000 => format!("{} kB", bytes.div_ceil(1000)),
+        _ => format!("{:.1} MB", bytes as f64 / 1e6),
+    };
+    let written = nodes.iter().map(|(node, it)| format!("{} on {node}", size(it.bytes))).join(", ");
+    let replacing = nodes.iter().filter(|(_, it)| it.replaced_files > 0);
+    let replaced = replacing
+        .map(|(node, it)| format!("{} on {node}", counted(it.replaced_files, "file")))
+        .join(", ");
+    format!(
+        "written: {written} · replaced: {}",
+        if replaced.is_empty() { "no file" } else { &replaced }
+    )
 }

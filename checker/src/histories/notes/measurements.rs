@@ -177,6 +177,24 @@ impl RunNote for Leaders {
     const NAME: &'static str = "leaders";
 }
 
+/// What each server did to its data directory, by node. Only nodes on the harness's own file system have an entry.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct DiskWrites(pub BTreeMap<String, NodeWrites>);
+
+impl RunNote for DiskWrites {
+    const NAME: &'static str = "disk-writes";
+}
+
+/// What one server did to its data directory.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeWrites {
+    /// The bytes that it wrote.
+    pub bytes: u64,
+    /// The files with data that it removed, emptied or renamed another over, as a compaction does.
+    pub replaced_files: u64,
+}
+
 /// The coverage marks of all nodes, by name.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]

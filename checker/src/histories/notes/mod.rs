@@ -23,8 +23,8 @@ pub use self::final_reads::{
     TargetState,
 };
 pub use self::measurements::{
-    Arrivals, Backends, CpuWait, Failover, Leaders, MarkHits, Marks, Reaped, Scale, ScaleDecision,
-    Starved, StarvedDeadline, Wan,
+    Arrivals, Backends, CpuWait, DiskWrites, Failover, Leaders, MarkHits, Marks, NodeWrites,
+    Reaped, Scale, ScaleDecision, Starved, StarvedDeadline, Wan,
 };
 pub use self::period::Period;
 pub use self::progress::{
@@ -138,4 +138,4 @@ const DECISIVE: &[NoteKind] = &[
 
 /// The notes that only reports read.
 const INFORMATIVE: &[&str] =
-    &[Arrivals::NAME, Backends::NAME, Failover::NAME, Leaders::NAME, Marks::NAME];
+    &[Arrivals::NAME, Backends::NAME, DiskWrites::NAME, Failover::NAME, Leaders::NAME, Marks::NAME];

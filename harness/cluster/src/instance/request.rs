@@ -55,6 +55,8 @@ pub(crate) enum MachineRequest {
     CountFileOperations(FilePattern),
     /// Lists the distinct kinds of file operation that the node has made. Returns `None` if its disk is not on FUSE.
     FileShapes,
+    /// Returns the bytes written and the files replaced so far, or `None` if the node's disk is not on FUSE.
+    CountWrites,
     /// Kills the node at a file operation that matches `breakpoint`. With `cuts_power`, peers get no FIN or RST.
     /// `fault` is the number of the fault that sets the breakpoint, and identifies it for the later removal.
     Arm { fault: u64, breakpoint: Breakpoint, cuts_power: bool },
@@ -169,6 +171,7 @@ impl Instance {
             MachineRequest::Hits => json!(self.disk_fault_counts()?),
             MachineRequest::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),
             MachineRequest::FileShapes => json!(self.observer().ok().map(Observer::shapes)),
+            MachineRequest::CountWrites => json!(self.observer().ok().map(Observer::writes)),
             MachineRequest::Arm { fault, breakpoint, cuts_power } => {
                 let blocker = self.packet_blocker.clone().filter(|_| cuts_power);
                 json!(self.observer()?.arm_with(fault, breakpoint, blocker)?)

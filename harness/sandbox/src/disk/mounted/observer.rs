@@ -39,6 +39,8 @@ struct State {
     server: Killer,
     is_killed: bool,
     kills: u64,
+    written_bytes: u64,
+    replaced_files: u64,
 }
 
 struct Armed {
@@ -153,6 +155,21 @@ impl Observer {
     /// Returns how many servers were killed at a breakpoint.
     pub fn kills(&self) -> u64 {
         locked(&self.state).kills
+    }
+
+    /// Returns how many bytes the servers have written, and how many files with data they have replaced.
+    pub fn writes(&self) -> (u64, u64) {
+        let state = locked(&self.state);
+        (state.written_bytes, state.replaced_files)
+    }
+
+    /// Counts a completed change, unless it was the harness's own.
+    pub(super) fn count_change(&self, written_bytes: u64, has_replaced_file: bool) {
+        let mut state = locked(&self.state);
+        if !state.server.is_reaped() {
+            state.written_bytes += written_bytes;
+            state.replaced_files += u64::from(has_replaced_file);
+        }
     }
 
     /// Records `call`. *Errors*: `EIO` if it must not be carried out, because the server was killed.

@@ -63,6 +63,16 @@ impl Service {
         self.observer.admit(&Call { operation, paths })
     }
 
+    /// Carries out a `change` that discards the data of `file`, if that exists.
+    fn replace(
+        &self,
+        file: io::Result<FileAttr>,
+        change: impl FnOnce() -> io::Result<()>,
+    ) -> io::Result<()> {
+        let has_data = file.is_ok_and(|it| it.kind == FileType::RegularFile && it.size > 0);
+        change().map(|()| self.observer.count_change(0, has_data))
+    }
+
     fn serve_sync(
         &self,
         thread: u32,

@@ -65,7 +65,8 @@ impl Filesystem for Service {
         let SetAttr { mode, uid, gid, size, atime, mtime, .. } = changes;
         let resized = size.map_or(Ok(()), |size| {
             self.admit(request.pid(), Resize, &[(id, None)])?;
-            self.tree.truncate(&*self.tree.open(id.0)?, size)
+            let truncate = || self.tree.truncate(&*self.tree.open(id.0)?, size);
+            if size == 0 { self.replace(self.tree.attributes(id.0), truncate) } else { truncate() }
         });
         let times = (time(atime), time(mtime));
         let mode = mode.map(|it| it.bits().into());
@@ -141,7 +142,11 @@ impl Filesystem for Service {
 
     fn unlink(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
         let admitted = self.admit(request.pid(), Remove, &[(parent, Some(name))]);
-        done(reply, admitted.and_then(|()| self.tree.remove(parent.0, name)));
+        let remove = || self.tree.remove(parent.0, name);
+        done(
+            reply,
+            admitted.and_then(|()| self.replace(self.tree.look_up(parent.0, name), remove)),
+        );
     }
 
     fn rmdir(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
@@ -161,10 +166,8 @@ impl Filesystem for Service {
     ) {
         let admitted =
             self.admit(request.pid(), Rename, &[(parent, Some(name)), (target, Some(new))]);
-        done(
-            reply,
-            admitted.and_then(|()| self.tree.rename((parent.0, name), (target.0, new), flags)),
-        );
+        let rename = || self.tree.rename((parent.0, name), (target.0, new), flags);
+        done(reply, admitted.and_then(|()| self.replace(self.tree.look_up(target.0, new), rename)));
     }
 
     fn create(
@@ -235,6 +238,7 @@ impl Filesystem for Service {
         }
         let file = if is_writeback { Ok(()) } else { admitted }.and(self.files.get(handle));
         let written = file.and_then(|file| self.tree.write(&file, offset, data));
+        self.observer.count_change(written.as_ref().map_or(0, |bytes| *bytes as u64), false);
         if is_writeback {
             self.calls.note_writeback(id.0);
         } else if is_synchronous && written.is_ok() {
