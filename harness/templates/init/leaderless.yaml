@@ -11,6 +11,8 @@ variables:
   #   logical-clock   if its node had seen the earlier one
   #   session         if its client had seen the earlier one
   conflicts: CONFLICTS
+  # Whether R + W > N with strict quorums. Reads during the run are then checked too, and must not be stale.
+  quorums_overlap: false
 
 cluster:
   nodes: 5
@@ -26,38 +28,44 @@ cluster:
     # repair: [./repair, "{{ip}}"]                       # if replicas converge only on demand, or slowly
     # isolated-reads: read-replica                       # if `read_replica` is local only on a node that is alone
 
-# Only the final value of a key is checked, so there are many keys. If R + W > N with strict quorums, add the
-# checkers `stale-reads` and `resurrection`. `rate` is in operations per second.
+# A later update hides a lost one, so there are many keys. `rate` is in operations per second.
 workloads:
   # Updates race for these keys, which live for less than a second.
   - workload:
-      register: { keyspace: hot, keys: 3, ops-per-key: 8, read-ratio: 0.25, delete-ratio: 0.3, conflicts: "{{conflicts}}", checkers: [lost-writes, convergence] }
+      register: { keyspace: hot, keys: 3, ops-per-key: 8, read-ratio: 0.25, delete-ratio: 0.3, conflicts: "{{conflicts}}", quorums-overlap: "{{quorums_overlap}}", checkers: [lost-writes, convergence] }
     clients: 20
     placement: per-node # clients stay with their node, so both sides of a partition get requests
-    rate: 40
+    rate: 30
     timeout: 2s
   # These are written before a fault, and deleted or written again during or after it.
   - workload:
-      register: { keyspace: cold, keys: 200, ops-per-key: 5, read-ratio: 0.1, delete-ratio: 0.4, conflicts: "{{conflicts}}", checkers: [lost-writes, convergence] }
+      register: { keyspace: cold, keys: 150, ops-per-key: 6, read-ratio: 0.1, delete-ratio: 0.4, conflicts: "{{conflicts}}", quorums-overlap: "{{quorums_overlap}}", checkers: [lost-writes, convergence] }
     clients: 20
     placement: per-node
-    rate: 30
+    rate: 25
     timeout: 2s
   # Each key is written once, so its write must stay however conflicts are resolved.
   - workload:
-      register: { keyspace: once, write-once: true, checkers: [lost-writes, convergence] }
+      register: { keyspace: once, write-once: true, quorums-overlap: "{{quorums_overlap}}", checkers: [lost-writes, convergence] }
     clients: 5
     placement: per-node
-    rate: 8
+    rate: 5
+    timeout: 2s
+  # Each node writes about 5 MB. Configure your server to flush and compact several times within that.
+  - workload:
+      register: { keyspace: long, keys: 16, ops-per-key: 80, read-ratio: 0.05, delete-ratio: 0.2, long-values: true, conflicts: "{{conflicts}}", quorums-overlap: "{{quorums_overlap}}", checkers: [lost-writes, convergence] }
+    clients: 10
+    placement: per-node
+    rate: 35
     timeout: 2s
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
-phases: { warm-up: 4s, faults: 120s, recovery: 2s, quiesce: 30s }
+phases: { warm-up: 4s, faults: 124s, recovery: 2s, quiesce: 30s }
 background-work: 10s # hints and repairs may still change data this long after the clients stop
 
 # `schism faults` lists all faults. Clocks are behind before all partitions, and ahead after them.
 faults:
-  - power-loss: { at-once: all, at: 47s, lasting: 200ms }
+  - power-loss: { at-once: all, at: 45s, lasting: 200ms }
   - partition: { shapes: [halves, isolate, one-way, bridge], every: 2s, lasting: 3s }
   - pause: { every: 3s, lasting: 2s }
   - kill: { every: 4s, lasting: 1s }
@@ -74,10 +82,12 @@ faults:
         - stop: kill
         - await: recovery
         - sleep: 2s
+  # The servers must accept updates again without a restart, unless their target has `restart-after-full-disk: true`.
+  - scenario: { name: full-disks, at: 16s, lasting: 5s, overtime: 1m, exclusive: true }
   - scenario:
       name: crashes-of-all-nodes
-      at: 16s
-      lasting: 9s
+      at: 21s
+      lasting: 7s
       overtime: 2m
       exclusive: true
       repeat: true
@@ -89,7 +99,7 @@ faults:
   # Hints and versions must be on disk, because no other node knows them.
   - scenario:
       name: halves-restart-apart
-      at: 32s
+      at: 28s
       lasting: 12s
       overtime: 2m
       exclusive: true
@@ -103,7 +113,7 @@ faults:
   # To test the collection of tombstones, make your server's grace period and hint window shorter than this.
   - scenario:
       name: long-absence
-      at: 50s
+      at: 48s
       lasting: 36s
       overtime: 2m
       exclusive: true
@@ -115,36 +125,52 @@ faults:
         - stop: kill
         - await: recovery
         - sleep: 16s
+  - scenario: { name: crash-during-catch-up, rotation: 2/3, at: 84s, lasting: 12s, overtime: 1m, exclusive: true }
+  # Each node is alone meanwhile, so that no other can refill what it drops.
   - scenario:
       name: clean-restarts
-      at: 97s
+      at: 96s
       lasting: 6s
       overtime: 2m
       exclusive: true
       steps:
+        - start: { partition: { shapes: [shatter] } }
         - start: { restart: { lasting: 4s } }
         - sleep: 4s
+        - stop: partition
         - stop: restart
         - await: recovery
-  # The servers must accept updates again without a restart, unless their target has `restart-after-full-disk: true`.
+  # A node loses its disk once the others have had `background-work` to get its data. If it then needs an operator's
+  # step, take that in `start` when the file {{home}}/wiped exists.
   - scenario:
-      name: full-disks
-      at: 103s
-      lasting: 9s
+      name: replaced-disk
+      at: 102s
+      lasting: 14s
       overtime: 1m
       exclusive: true
       steps:
-        - start: { disk: { nodes: all, at-once: all, error: full, optional: true } }
-        - sleep: 2s
-        - stop: disk
+        - sleep: 9s
+        - pause-clients: all
+        - sleep: 1s
+        - start: { wipe: { nodes: first } }
+        - stop: wipe
         - await: recovery
-        - await: { operations: { count: 50, names: [update] } }
-        - start: { kill: { nodes: all, at-once: all } }
-        - stop: kill
-        - await: recovery
+  # A later fault can repair what an earlier one broke, so the last one changes with the seed.
+  - scenario:
+      name: last-absence
+      rotation: 1/3
+      at: 116s
+      lasting: 8s
+      overtime: 1m
+      exclusive: true
+      steps:
+        - start: { partition: { nodes: first } }
+        - sleep: 7s
+  - scenario: { name: full-disks, rotation: 2/3, at: 116s, lasting: 8s, overtime: 1m, exclusive: true }
   - scenario:
       name: clocks-ahead
-      at: 112s
+      rotation: 3/3
+      at: 116s
       lasting: 8s
       overtime: 2m
       exclusive: true

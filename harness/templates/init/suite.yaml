@@ -27,9 +27,11 @@ workloads:
   - { workload: { cas-register: { keys: 1, cas-ratio: 0.9, read-ratio: 0.2 } }, clients: 9, placement: per-node, rate: { 3s: 2000, 4s: 30 }, arrivals: closed-loop, timeout: 3s }
   # Each key is written once, so no overwrite hides a lost write.
   - { workload: { register: { keyspace: once, write-once: true } }, clients: 6, placement: per-node, rate: 10, timeout: 3s }
+  # Each node writes about 5 MB. Configure your server to flush, compact and snapshot several times within that.
+  - { workload: { register: { keyspace: long, keys: 16, ops-per-key: 40, read-ratio: 0.2, delete-ratio: 0.2, long-values: true } }, clients: 6, placement: per-node, rate: 30, timeout: 3s }
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
-phases: { warm-up: 4s, faults: 106s, recovery: 2s, quiesce: 30s }
+phases: { warm-up: 4s, faults: 124s, recovery: 2s, quiesce: 30s }
 
 # `schism faults` lists all faults. Partitions and pauses should outlast your server's election timeout.
 faults:
@@ -38,6 +40,8 @@ faults:
   - kill: { every: 7s, lasting: 500ms }
   - partition: { shapes: [isolate, one-way], every: 4s, lasting: 4s }
   - impair: { like: slow, at: 0s, lasting: 20s }
+  # The servers must accept updates again without a restart, unless their target has `restart-after-full-disk: true`.
+  - scenario: { name: full-disks, at: 20s, lasting: 5s, overtime: 1m, exclusive: true }
   # With a `leader` check, these take over. Their faults last until another leader is elected.
   - scenario: { name: power-loss-before-failover, at: 35s, lasting: 15s, repeat: true, exclusive: true, if-leader: true }
   - scenario: { name: returning-leader, at: 50s, lasting: 13s, repeat: true, exclusive: true, if-leader: true }
@@ -48,7 +52,7 @@ faults:
   - scenario:
       name: clean-restarts
       at: 95s
-      lasting: 6s
+      lasting: 5s
       overtime: 2m
       exclusive: true
       steps:
@@ -56,15 +60,36 @@ faults:
         - sleep: 4s
         - stop: restart
         - await: recovery
-  # The servers must accept updates again without a restart, unless their target has `restart-after-full-disk: true`.
+  # n3 loses its disk once the others have shown that they work without it. If it then needs an operator's step,
+  # take that in `start` when the file {{home}}/wiped exists.
   - scenario:
-      name: full-disks
-      at: 101s
-      lasting: 5s
-      overtime: 2m
+      name: replaced-disk
+      at: 100s
+      lasting: 6s
+      overtime: 1m
       exclusive: true
       steps:
-        - start: { disk: { nodes: all, at-once: all, error: full, optional: true } }
-        - sleep: 2s
-        - stop: disk
+        - start: { partition: { nodes: n3 } }
+        - await: { operations: { count: 20, names: [update], nodes: [n1, n2] } }
+        - start: { wipe: { nodes: n3 } }
+        - stop: partition
+        - stop: wipe
         - await: recovery
+  # A later fault can repair what an earlier one broke, so the last one changes with the seed.
+  - scenario:
+      name: long-absence
+      rotation: 1/3
+      at: 106s
+      lasting: 18s
+      overtime: 1m
+      exclusive: true
+      steps:
+        - start: { partition: { nodes: n2 } }
+        - sleep: 12s
+        - stop: partition
+        - sleep: 3s
+        - start: { kill: { nodes: n2 } }
+        - stop: kill
+        - await: recovery
+  - scenario: { name: full-disks, rotation: 2/3, at: 118s, lasting: 6s, overtime: 1m, exclusive: true }
+  - scenario: { name: crash-during-catch-up, rotation: 3/3, at: 106s, lasting: 18s, overtime: 1m, exclusive: true }

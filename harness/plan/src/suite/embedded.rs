@@ -118,6 +118,7 @@ pub const TARGET_SUITES: &[EmbeddedSuite] = embedded!("targets/":
     "couchdb"
     "couchdb-conflicts"
     "minio-power-loss"
+    "node-life"
 );
 
 /// Benchmark definitions. Only `schism bench` can run them.

@@ -213,17 +213,12 @@ fn fit_to_machine(suite: String) -> String {
     );
     let kill =
         "# With /dev/fuse, make this a `power-loss`, and restore that in the scenarios.\n  - kill:";
-    let scenario = "- scenario: { name: power-loss";
     let suite = suite.replace("{ power-loss:", "{ kill:").replace("stop: power-loss", "stop: kill");
-    let suite = suite
-        .replace("{ disk:", "{ kill:")
-        .replace(", error: full", "")
-        .replace("stop: disk", "stop: kill");
-    let suite = suite.replace(
-        "name: full-disks",
-        "name: kills # With /dev/fuse, use a `disk` with `error: full`.",
-    );
-    suite.replace("- power-loss:", kill).replace(scenario, &format!("# {scenario}"))
+    let names = ["power-loss", "full-disks", "crash-during"];
+    names.iter().fold(suite.replace("- power-loss:", kill), |suite, name| {
+        let scenario = format!("- scenario: {{ name: {name}");
+        suite.replace(&scenario, &format!("# {scenario}"))
+    })
 }
 
 /// Writes a suite for the Compose `file`, and returns instructions for the user. `survey` holds the guessed role of

@@ -31,35 +31,52 @@ fn init_writes_nothing_if_one_of_its_files_exists() {
     assert_eq!([here.read("mine/client.py"), here.read("mine/.gitignore")], ["mine"; 2]);
 }
 
-#[test]
-fn the_leader_scenarios_run_undisturbed_and_only_with_a_leader_check() {
-    let template = include_str!("../../../templates/init/suite.yaml");
-    for (key, scenarios) in [("# leader:", 2), ("leader:", 8)] {
-        let suite = Suite::parse("suite.yaml", &template.replace("# leader:", key)).unwrap();
-        for seed in 0..20 {
-            let plan = Plan::resolve(suite.clone(), seed);
-            assert_eq!(plan.unscheduled_faults(), [""; 0]);
-            let (exclusive, random): (Vec<_>, Vec<_>) =
-                plan.faults.iter().partition(|it| it.act.kind() == "scenario");
-            assert_eq!(exclusive.len(), scenarios);
-            assert!(exclusive.iter().all(|it| random.iter().all(|other| other.end() <= it.at)));
-        }
-    }
+/// Returns the suites of `init`: without a leader check, with one, and for leaderless stores of two sizes.
+fn first_suites() -> [Suite; 4] {
+    let linearizable = include_str!("../../../templates/init/suite.yaml");
+    let eventual =
+        include_str!("../../../templates/init/leaderless.yaml").replace("CONFLICTS", "session");
+    let texts = [
+        linearizable,
+        &linearizable.replace("# leader:", "leader:"),
+        &eventual,
+        &eventual.replace("nodes: 5", "nodes: 3"),
+    ];
+    texts.map(|text| Suite::parse("suite.yaml", text).unwrap())
+}
+
+fn scenario_names(plan: &Plan) -> Vec<&str> {
+    plan.faults.iter().filter_map(|it| Some(&*it.act.scenario()?.name)).collect()
 }
 
 #[test]
-fn the_suite_for_leaderless_stores_has_room_for_every_fault() {
-    let template = include_str!("../../../templates/init/leaderless.yaml");
-    for nodes in ["nodes: 3", "nodes: 5"] {
-        let text = template.replace("CONFLICTS", "session").replace("nodes: 5", nodes);
-        let suite = Suite::parse("suite.yaml", &text).unwrap();
-        for seed in 0..100 {
-            assert_eq!(
-                Plan::resolve(suite.clone(), seed).unscheduled_faults(),
-                [""; 0],
-                "{nodes}, {seed}"
+fn the_scenarios_run_undisturbed_and_leave_room_for_every_fault() {
+    for (suite, seed) in first_suites().into_iter().cartesian_product(0..60) {
+        let plan = Plan::resolve(suite, seed);
+        assert_eq!(plan.unscheduled_faults(), [""; 0], "{seed}");
+        let (exclusive, random): (Vec<_>, Vec<_>) =
+            plan.faults.iter().partition(|it| it.act.kind() == "scenario");
+        let mut pairs = exclusive.iter().cartesian_product(&random);
+        assert!(pairs.all(|(it, other)| other.end() <= it.at || it.end() <= other.at));
+    }
+    let [without, with, ..] = first_suites().map(|it| scenario_names(&Plan::resolve(it, 1)).len());
+    assert_eq!(with - without, 6, "the leader scenarios need a leader check");
+}
+
+#[test]
+fn every_run_covers_the_life_of_a_disk_and_three_seeds_cover_the_rest() {
+    for (suite, first) in first_suites().into_iter().cartesian_product([0, 1, 2, u64::MAX - 2]) {
+        let plans = [0, 1, 2].map(|it| Plan::resolve(suite.clone(), first + it));
+        for names in plans.iter().map(scenario_names) {
+            assert!(
+                ["full-disks", "clean-restarts", "replaced-disk"]
+                    .iter()
+                    .all(|it| names.contains(it))
             );
         }
+        let entries = plans.iter().flat_map(|it| &it.faults).map(|it| it.spec).unique();
+        assert_eq!(entries.count(), suite.faults.len());
+        assert!(plans.iter().map(|it| scenario_names(it).pop()).all_unique());
     }
 }
 
@@ -84,7 +101,7 @@ fn without_fuse_init_warns_and_kills_all_nodes_instead() {
 fn shorten_suite(here: &Workspace, fault: &str) {
     let suite = here
         .read("suite.yaml")
-        .replace("warm-up: 4s, faults: 106s, recovery: 2s", "warm-up: 1s, faults: 6s, recovery: 1s")
+        .replace("warm-up: 4s, faults: 124s, recovery: 2s", "warm-up: 1s, faults: 6s, recovery: 1s")
         .replace("3s: 2000, ", "3s: 30, ");
     let (head, _) = suite.split_once("\nfaults:").unwrap();
     here.write("suite.yaml", &format!("{head}\nfaults:\n  - {fault}\n"));
