@@ -25,6 +25,8 @@ const PASSES: usize = 6;
 #[derive(Clone)]
 struct Past {
     position: usize,
+    /// It sees no other position after this one.
+    latest: usize,
     /// The latest word first.
     words: [u64; WORDS],
 }
@@ -33,7 +35,7 @@ impl Past {
     fn of(position: usize) -> Past {
         let mut words = [0; WORDS];
         words[0] = 1 << (position % 64);
-        Past { position, words }
+        Past { position, latest: position.saturating_sub(WINDOW - 64), words }
     }
 
     fn contains(&self, position: usize) -> bool {
@@ -43,6 +45,7 @@ impl Past {
 
     /// Adds the past of an earlier `position`. `recent` has those of the window.
     fn add(&mut self, recent: &[Past], position: usize) {
+        self.latest = self.latest.max(position);
         let own = self.words.iter_mut().skip(self.position / 64 - position / 64);
         own.zip(&recent[position % WINDOW].words).for_each(|(own, other)| *own |= other);
     }
@@ -80,10 +83,9 @@ pub(super) fn sources(
             for (register, read) in ambiguity.register_reads_of(node) {
                 let (ambiguous, commits) = (&ambiguity.registers[register].1, &commits[register]);
                 let commits = &commits[..commits.partition_point(|it| it.0 < position)];
-                let (value, latest) = (
-                    ambiguous.reads[read].0.value,
-                    commits.iter().rposition(|it| past.contains(it.0)),
-                );
+                let old = &commits[..commits.partition_point(|it| it.0 <= past.latest)];
+                let latest = old.iter().rposition(|it| past.contains(it.0));
+                let value = ambiguous.reads[read].0.value;
                 let source = if latest.is_none() && value == ambiguous.initial {
                     INITIAL
                 } else if let Some(commit) =
