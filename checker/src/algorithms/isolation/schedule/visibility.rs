@@ -25,7 +25,7 @@ use super::order::Order;
 use crate::algorithms::isolation::graph::{Node, View};
 use crate::algorithms::isolation::reads_from::{Read, ReadsFrom};
 use crate::algorithms::isolation::table::{Table, Txn};
-use crate::level::Isolation;
+use crate::level::{ClientOrder, Isolation};
 
 /// The position of a node that is not in the order.
 const ABSENT: u32 = u32::MAX;
@@ -160,13 +160,12 @@ impl<'a> Round<'a> {
     fn add_read(&mut self, read: &Read, source: Option<Txn>, previous: Option<&Checked>) {
         let position = source.map(|source| self.positions[source as usize]);
         let commits = &self.commits[read.key as usize];
-        let mut start = commits.len();
-        while start > 0 && Some(commits[start - 1]) > position {
-            start -= 1;
+        if commits.last().copied() <= position {
+            return;
         }
+        let start = commits.partition_point(|it| Some(*it) <= position);
         let writers = commits[start..].iter().map(|it| self.nodes[*it as usize]);
-        if start < commits.len() && !previous.is_some_and(|it| it.covers(read.txn, source, writers))
-        {
+        if !previous.is_some_and(|it| it.covers(read.txn, source, writers)) {
             self.stale.push(StaleRead { read: *read, newer: start as u32..commits.len() as u32 });
         }
     }
@@ -219,17 +218,17 @@ impl<'a> Round<'a> {
         let mut misses = Vec::new();
         for (bit, stale) in batch.iter().enumerate().rev() {
             let (read, source) = (stale.read, self.reads.sources(&stale.read).last().copied());
-            let is_visible = |position: &&u32| match &masks {
-                Some(masks) => masks[(**position - first) as usize] >> bit & 1 == 1,
-                None => self.sees_directly(stale.read, self.nodes[**position as usize]),
+            let visible = match &masks {
+                Some(masks) => {
+                    self.work += stale.newer.len();
+                    let is_seen = |it: &u32| masks[(it - first) as usize] >> bit & 1 == 1;
+                    let newer = self.newer(stale).iter().rev().copied();
+                    newer.filter(is_seen).take(MISSES_PER_READ).collect()
+                }
+                None => self.seen_directly(stale),
             };
-            let visible = self.newer(stale).iter().rev().filter(is_visible).take(MISSES_PER_READ);
-            misses.extend(visible.map(|it| Miss {
-                read,
-                source,
-                missed: self.nodes[*it as usize],
-            }));
-            self.work += stale.newer.len();
+            let writers = visible.into_iter().map(|it| self.nodes[it as usize]);
+            misses.extend(writers.map(|missed| Miss { read, source, missed }));
         }
         self.work += masks.map_or(0, |masks| masks.len());
         for miss in &misses {
@@ -279,16 +278,28 @@ impl<'a> Round<'a> {
         &self.commits[stale.read.key as usize][stale.newer.start as usize..stale.newer.end as usize]
     }
 
-    fn sees_directly(&self, read: Read, writer: Txn) -> bool {
-        let is_atomic = self.view.level.isolation == Isolation::ReadAtomic;
-        let mut reads =
-            self.reads.reads.get(read.txn).iter().filter(|it| is_atomic || it.step < read.step);
-        reads.any(|it| self.reads.sources(it).contains(&writer))
-            || is_atomic
-                && self
-                    .table
-                    .client_order(writer, read.txn)
-                    .is_some_and(|it| it <= self.view.level.order)
+    /// Returns the positions of the latest newer writes that `stale` sees without transitivity, descending.
+    /// Only the order of clients needs a scan of those writes, which are many if the read is far behind.
+    fn seen_directly(&mut self, stale: &StaleRead) -> SmallVec<u32, 4> {
+        let (level, read, newer) = (self.view.level, stale.read, self.newer(stale));
+        let is_atomic = level.isolation == Isolation::ReadAtomic;
+        let reads = self.reads.reads.get(read.txn);
+        let showing = reads.iter().filter(|it| is_atomic || it.step < read.step);
+        let shown = showing.flat_map(|it| self.reads.sources(it));
+        let shown = shown.map(|it| self.positions[*it as usize]);
+        let scanned = if is_atomic && level.order != ClientOrder::Any { newer } else { &[] };
+        let precedes = |it: &u32| {
+            let order = self.table.client_order(self.nodes[*it as usize], read.txn);
+            order.is_some_and(|it| it <= level.order)
+        };
+        let preceding = scanned.iter().rev().copied().filter(precedes).take(MISSES_PER_READ);
+        let mut seen: SmallVec<u32, 4> =
+            shown.filter(|it| newer.binary_search(it).is_ok()).chain(preceding).collect();
+        self.work += scanned.len().max(reads.len());
+        seen.sort_unstable_by(|a, b| b.cmp(a));
+        seen.dedup();
+        seen.truncate(MISSES_PER_READ);
+        seen
     }
 
     /// Returns, for each position from `first` on, the reads of `batch` that see the node there.
