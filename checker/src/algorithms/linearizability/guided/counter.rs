@@ -288,7 +288,7 @@ impl CounterPlanner {
                 continue;
             }
             let urgency = if add.is_certain() {
-                3 * prefix.delay(line, add.returned)
+                8 * prefix.delay(line, add.returned)
             } else {
                 1_500 + 8 * self.scarcity
             };
