@@ -31,6 +31,71 @@ fn verdict(property: Property, history: &History, initial: Option<&Value>) -> Ve
     verdict
 }
 
+/// Returns a history in EDN in which each operation, a process with a function and a value, ends before the next.
+fn serial_edn(operations: &[(usize, &str, &str)]) -> String {
+    let lines = operations.iter().flat_map(|(process, f, value)| {
+        ["invoke", "ok"]
+            .map(|it| format!("{{:process {process} :type :{it} :f :{f} :value {value}}}\n"))
+    });
+    lines.collect()
+}
+
+/// Returns for each counterexample whether it states the assumption about initial values.
+fn assumptions(property: Property, text: &str, is_initial_unknown: bool) -> Vec<bool> {
+    let settings = CheckSettings { is_initial_unknown, ..CheckSettings::default() };
+    let anomalies = property.checker(&settings).check(&read(text)).anomalies;
+    anomalies.iter().map(|it| it.because.contains("--initial")).collect()
+}
+
+const WITHOUT_REAL_TIME: [Property; 3] =
+    [Property::Sessions, Property::Causal, Property::Sequential];
+
+#[test]
+fn a_late_read_states_the_assumption_only_if_an_initial_value_explains_it() {
+    let reordered =
+        serial_edn(&[(0, "write", "2"), (0, "write", "1"), (1, "read", "1"), (1, "read", "2")]);
+    let seen_empty = reordered.clone() + &serial_edn(&[(2, "read", "nil")]);
+    let own_write_missed = serial_edn(&[(0, "write", "1"), (0, "write", "2"), (0, "read", "1")]);
+    let phase =
+        r#"{"time":0,"process":"nemesis","type":"info","f":"phase","value":{"phase":"faults"}}"#;
+    let mut lines = vec![phase.to_owned()];
+    lines.extend(read(&reordered).events().iter().map(|it| serde_json::to_string(it).unwrap()));
+    let of_a_run = lines.join("\n");
+    for property in WITHOUT_REAL_TIME {
+        assert_eq!(assumptions(property, &reordered, true), [true], "{property}");
+        assert_eq!(assumptions(property, &reordered, false), [false], "{property}");
+        for text in [&seen_empty, &own_write_missed, &of_a_run] {
+            assert_eq!(assumptions(property, text, true), [false], "{property}:\n{text}");
+        }
+    }
+    assert_eq!(assumptions(Property::Linearizability, &reordered, true), [false]);
+}
+
+#[test]
+fn every_accusation_of_a_lagging_register_states_the_assumption() {
+    let (values, mut accusations) = (["1", "2", "3", "4", "5", "6"], 0);
+    for seed in seeds(0..20_000) {
+        let mut rng = rng(seed);
+        // Each process reads at its own position in one log, which is sequentially consistent.
+        let (mut log, mut positions) = (vec![values[rng.random_range(0..3)]], [0; 3]);
+        let operations = [0, 1, 2, 3, 4, 5].map(|index| {
+            let process = if index < 2 { 0 } else { rng.random_range(0..3) };
+            let is_write = index < 2 || rng.random_ratio(1, 4);
+            log.extend(is_write.then(|| values[log.len() - 1]));
+            let oldest = if is_write { log.len() - 1 } else { positions[process] };
+            positions[process] = rng.random_range(oldest..log.len());
+            (process, if is_write { "write" } else { "read" }, log[positions[process]])
+        });
+        for property in WITHOUT_REAL_TIME {
+            let stated = assumptions(property, &serial_edn(&operations), true);
+            assert!(!stated.contains(&false), "{property}: {operations:?}");
+            accusations += stated.len();
+        }
+    }
+    println!("{accusations} accusations");
+    assert!(accusations > 0);
+}
+
 /// A linearizable key that holds a string, or the list of its letters.
 #[derive(Clone, Copy)]
 struct Strings {

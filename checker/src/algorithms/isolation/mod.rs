@@ -48,6 +48,7 @@ use self::table::Txn;
 pub(crate) use self::table::{Access, Key, Table, Unwritten};
 use self::versions::VersionCache;
 use self::violation::Violation;
+use crate::algorithms::initial_value;
 use crate::finding::{Anomaly, LevelVerdict, Verdict};
 use crate::gaps::reason::{Reason, Undecided};
 use crate::histories::prose::count;
@@ -272,7 +273,36 @@ impl<'l> Analysis<'l> {
             first.extend(self.violations_of(level).min_by_key(|it| it.transactions().len()));
         }
         let mut cache = VersionCache::default();
-        first.into_iter().map(|it| explanation::explain(&self.table, &mut cache, it)).collect()
+        let explained =
+            first.into_iter().map(|it| explanation::explain(&self.table, &mut cache, it));
+        explained.map(|it| self.with_assumption(it, self.checkable(level))).collect()
+    }
+
+    /// Returns `anomaly`, with the assumption about initial values if it violates `level` only under that.
+    fn with_assumption(&self, mut anomaly: Anomaly, level: Level) -> Anomaly {
+        let table = &self.table;
+        if !table.is_initial_unknown {
+            return anomaly;
+        }
+        let txns: Vec<Txn> = anomaly.witness.iter().map(|it| table.transaction(it)).collect();
+        let part = table.part(&txns, &self.evidence.ambiguity.reads_within(table, level, &txns));
+        let reads = table.possible_initial_reads(&part, ambiguity::has_fresh_reads(level));
+        initial_value::state_assumption(&mut anomaly, reads, |initial| {
+            let mut part = part.clone();
+            for &(key, value) in initial {
+                part.keys[key].initial = value;
+            }
+            let evidence = Evidence::of(&part, level.isolation);
+            if evidence.misreads.iter().any(|(_, it)| level.implies(it.kind.forbidden_by())) {
+                return Verdict::Invalid;
+            }
+            match schedule::search(&part, &evidence, level, &Budget::default(), Effort::Bounded) {
+                Schedule::Found(_) => Verdict::Valid,
+                Schedule::Impossible(..) => Verdict::Invalid,
+                Schedule::Undecided => Verdict::Unknown,
+            }
+        });
+        anomaly
     }
 
     /// Returns why `level`, without an anomaly, is not allowed either.

@@ -3,19 +3,19 @@
 //! A checker assumes one initial value, and shows the fewest operations that contradict it. A lone read of 7 is such
 //! a counterexample, but a register may have begun as 7. The operations that rule this out belong to the proof.
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 
-use super::initial_value::{Access, Evidence, UnknownInitial, unnamed_value};
-use crate::algorithms::initial_value::is_known;
+use super::initial_value::{Access, Evidence, Order, UnknownInitial, unnamed_value};
+use crate::algorithms::initial_value::{is_known, state_assumption};
 use crate::canonical;
-use crate::event::Function;
+use crate::event::{Function, Value};
 use crate::finding::{Anomaly, Finding, Verdict};
 use crate::gaps::reason::Reason;
 use crate::histories::prose::{LabelledOperations, shorten};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::ledger::{Datum, Entry, Ledger, Text};
-use crate::operation::Operation;
+use crate::operation::{Operation, Outcome};
 
 /// The most initial values that are ruled out for one key. Each costs a check of the history.
 const ROUNDS_MAX: usize = 8;
@@ -60,9 +60,54 @@ impl UnknownInitial {
             return;
         }
         let (ledger, registers) = (history.ledger(), registers(self, history.ledger()));
+        self.rule_out_candidates(history, &registers, finding);
+        // With real time, the candidates were all the initial values that there can be.
+        if self.order == Order::Process {
+            for anomaly in &mut finding.anomalies {
+                self.add_assumption(ledger, &registers, anomaly);
+            }
+        }
+    }
+
+    /// States the assumption about initial values, if `anomaly` is a violation only under that.
+    ///
+    /// A value that is both initial and written would leave some checkers undecided. So a choice is the
+    /// operation that saw the initial value, if any, and that operation finds nil instead.
+    fn add_assumption(&self, ledger: &Ledger, registers: &Registers, anomaly: &mut Anomaly) {
+        let (witness, mut choices) = (anomaly.witness.clone(), Vec::new());
+        for (index, operation) in witness.iter().enumerate() {
+            let key = operation.key.as_deref().and_then(|key| ledger.words().find(key));
+            if matches!(operation.f, Function::Read | Function::Cas)
+                && registers.get(&key).is_some_and(|it| !self.reveals_initial(ledger, it))
+            {
+                choices.extend([(key, None), (key, Some(index))]);
+            }
+        }
+        state_assumption(anomaly, choices, |chosen| {
+            let mut operations = witness.clone();
+            for index in chosen.iter().filter_map(|(_, index)| *index) {
+                find_nil(&mut operations[index]);
+            }
+            self.checker.check(&canonical::replay(&operations)).verdict()
+        });
+    }
+
+    /// Whether an acknowledged operation found a value in `register` that no operation writes, such as nil.
+    fn reveals_initial(&self, ledger: &Ledger, register: &Register) -> bool {
+        let all =
+            || register.entries.iter().filter_map(|it| self.access(ledger, ledger.entry(*it)));
+        let written: HashSet<Datum> = all().filter_map(|it| it.written).collect();
+        all()
+            .filter(|it| it.entry.is_ok())
+            .filter_map(|it| it.found)
+            .any(|it| !written.contains(&it))
+    }
+
+    fn rule_out_candidates(&self, history: &History, registers: &Registers, finding: &mut Finding) {
+        let ledger = history.ledger();
         let has_candidates = finding.reasons().contains(&Reason::InitialValue);
         let hypothesis =
-            |anomaly: &Anomaly| self.hypothesis(ledger, &registers, anomaly, has_candidates);
+            |anomaly: &Anomaly| self.hypothesis(ledger, registers, anomaly, has_candidates);
         let mut open: Vec<&mut Anomaly> = finding.anomalies.iter_mut().collect();
         for _ in 0..ROUNDS_MAX {
             let (mut explained, mut deferred) = (Vec::new(), Vec::new());
@@ -202,6 +247,18 @@ impl UnknownInitial {
             Some(anomaly)
         };
         explained.into_iter().filter_map(grow).collect()
+    }
+}
+
+/// Changes a read or a compare-and-set so that it finds its register empty.
+fn find_nil(operation: &mut Operation) {
+    let found = match (&operation.f, &mut operation.argument, &mut operation.outcome) {
+        (Function::Cas, Value::List(pair), _) => pair.first_mut(),
+        (Function::Read, _, Outcome::Ok(reply)) => Some(reply),
+        _ => None,
+    };
+    if let Some(found) = found {
+        *found = Value::Nil;
     }
 }
 

@@ -37,7 +37,7 @@ pub(crate) enum Order {
 /// Wraps another checker, for keys whose initial values are unknown.
 pub(crate) struct UnknownInitial {
     pub(super) checker: Box<dyn Checker>,
-    order: Order,
+    pub(super) order: Order,
     /// Whether the checker concludes from a failed compare-and-set that the value was another.
     pub(super) observes_mismatches: bool,
     /// The model of all keys, if the user named it and the checker uses it.

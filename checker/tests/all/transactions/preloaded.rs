@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use checker::Verdict::{self, Invalid, Unknown, Valid};
 use checker::certificate::verify;
-use checker::{CheckSettings, History, Options, Property, Reason, Value};
+use checker::{CheckSettings, History, Level, Options, Property, Reason, Value};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -55,6 +55,33 @@ fn unique_values_and_keys_that_are_read_as_empty_are_not_doubted() {
     }
 }
 
+#[test]
+fn a_counterexample_states_the_assumption_only_if_an_initial_value_explains_it() {
+    let cases: [(&str, &[&str], bool); 9] = [
+        ("serializable", &["wx1 gy1", "wy1 gx1"], true),
+        ("read-committed", &["wx2", "|", "fail wx1", "gx1"], true),
+        // Both keys need an initial value.
+        ("serializable", &["wx3 wy3", "|", "fail wx1 wy2", "gx1 gy2"], true),
+        // Real time, or a read of nil, rules the initial value out.
+        ("strict-serializable", &["wx2", "|", "fail wx1", "gx1"], false),
+        ("serializable", &["wx1 gy1", "wy1 gx1", "gx gy"], false),
+        // No initial value helps.
+        ("serializable", &["wx1 wy1", "|", "gx1 gy", "gx"], false),
+        ("serializable", &["wx1", "wx2", "|", "gx1 gx2"], false),
+        ("serializable", &["wx1", "|", "wx2 gx1"], false),
+        ("serializable", &["gx wy1", "gy wx1"], false),
+    ];
+    for (name, transactions, depends) in cases {
+        for is_initial_unknown in [true, false] {
+            let settings = CheckSettings { is_initial_unknown, ..CheckSettings::default() };
+            let checker = Property::Isolation(level(name)).checker(&settings);
+            let because = &checker.check(&history(transactions)).anomalies[0].because;
+            let is_stated = because.contains("--initial");
+            assert_eq!(is_stated, depends && is_initial_unknown, "{transactions:?}: {because}");
+        }
+    }
+}
+
 /// A strictly serializable store whose registers begin with values from the range that its clients write.
 struct PreloadedStore {
     held: Vec<i64>,
@@ -66,6 +93,10 @@ struct PreloadedStore {
 type Step = (usize, Option<i64>);
 
 impl PreloadedStore {
+    fn has_unique_writes(&self) -> bool {
+        self.written.iter().collect::<HashSet<_>>().len() == self.written.len()
+    }
+
     fn random_steps(&mut self, rng: &mut ChaCha8Rng) -> Vec<Step> {
         let mut steps = Vec::new();
         for _ in 0..rng.random_range(1..3) {
@@ -125,8 +156,9 @@ fn a_correct_store_is_not_accused_if_values_repeat_or_no_initial_value_is_writte
         let initial: Vec<i64> = (0..=seed % 3).map(|_| rng.random_range(1..4)).collect();
         let mut store = PreloadedStore { held: initial.clone(), written: Vec::new() };
         let edn = store.run(&mut rng);
-        let is_unique = store.written.iter().collect::<HashSet<_>>().len() == store.written.len();
-        if is_unique && store.written.iter().any(|(key, value)| initial[*key] == *value) {
+        if store.has_unique_writes()
+            && store.written.iter().any(|(key, value)| initial[*key] == *value)
+        {
             continue;
         }
         let history = History::read(edn.as_bytes(), &Options::default()).unwrap();
@@ -137,6 +169,29 @@ fn a_correct_store_is_not_accused_if_values_repeat_or_no_initial_value_is_writte
         unknown += usize::from(finding.reasons().contains(&Reason::InitialValue));
     }
     assert!(unknown > seeds.len() / 4, "{unknown}");
+}
+
+#[test]
+fn every_accusation_of_a_correct_store_states_the_assumption() {
+    let (seeds, mut accusations) = (seeds(0..200_000), 0);
+    let settings = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
+    for &seed in &seeds {
+        let mut rng = rng(seed);
+        let held: Vec<i64> = (0..=seed % 3).map(|_| rng.random_range(1..4)).collect();
+        let mut store = PreloadedStore { held, written: Vec::new() };
+        let edn = store.run(&mut rng);
+        if !store.has_unique_writes() {
+            continue;
+        }
+        let history = History::read(edn.as_bytes(), &Options::default()).unwrap();
+        let wanted = Level::all().nth(seed as usize / 3 % 30).unwrap();
+        for anomaly in Property::Isolation(wanted).checker(&settings).check(&history).anomalies {
+            assert!(anomaly.because.contains("--initial"), "{wanted}: {}\n{edn}", anomaly.because);
+            accusations += 1;
+        }
+    }
+    println!("{accusations} accusations");
+    assert!(accusations > 0);
 }
 
 #[test]

@@ -53,6 +53,7 @@ impl<'l> Table<'l> {
             );
         }
         let mut table = builder.finish();
+        table.is_initial_unknown = unwritten == Unwritten::MaybeInitial;
         table.unchecked = first_unparsed
             .or_else(|| outside_transactions(ledger, scope.unchecked))
             .or(unchecked_selects);

@@ -61,6 +61,41 @@ pub(super) fn infer(table: &mut Table<'_>) {
     table.keys = keys;
 }
 
+impl Table<'_> {
+    /// Returns the reads of `part` that may have seen an initial value which this table does not reveal: the
+    /// index of the key in `part`, and the result. If reads `are_fresh`, only early ones can.
+    pub(in super::super) fn possible_initial_reads(
+        &self,
+        part: &Table<'_>,
+        are_fresh: bool,
+    ) -> Vec<(usize, Datum)> {
+        let mut reads = Vec::new();
+        for (index, key) in part.keys.iter().enumerate() {
+            let whole = &self.keys[self.indexes[&(key.database, key.name)]];
+            if key.is_list || shows_given_value(self, whole) {
+                continue;
+            }
+            let installed = whole.installed_writes(self).map(|it| (it.value, self.entry(it.txn)));
+            let installed = Overwrites::of(self.ledger, installed);
+            // A part ignores the reads whose writes it lacks.
+            let counts = |read: &Access| {
+                read.value == key.initial
+                    || key.accesses.iter().any(|it| it.is_write() && it.value == read.value)
+            };
+            let is_possible =
+                |read: &Access| !are_fresh || installed.is_early(part.entry(read.txn));
+            let possible = external_reads(key).filter(|it| counts(it) && is_possible(it));
+            reads.extend(possible.map(|it| (index, it.value)));
+        }
+        reads
+    }
+}
+
+/// Returns the reads of `key` that follow no write of it in their transaction.
+fn external_reads(key: &Key) -> impl Iterator<Item = &Access> {
+    key.by_transaction().flat_map(|all| all.iter().take_while(|it| !it.is_write()))
+}
+
 /// Whether the registers among `keys` get unique values, and seem to begin empty: a read finds one empty,
 /// or no read suggests otherwise. `candidates` has those of each key.
 fn looks_like_elle(table: &Table<'_>, keys: &[Key], candidates: &[Vec<(Datum, Source)>]) -> bool {
@@ -123,8 +158,7 @@ fn candidates(table: &Table<'_>, key: &Key) -> Vec<(Datum, Source)> {
     let with_entry = |access: &Access| (access.value, table.entry(access.txn));
     let installed = Overwrites::of(table.ledger, key.installed_writes(table).map(with_entry));
     let attempted = LazyCell::new(|| Overwrites::of(table.ledger, writes().map(with_entry)));
-    let reads = key.by_transaction().flat_map(|all| all.iter().take_while(|it| !it.is_write()));
-    let reads = reads.map(with_entry).filter(|(value, _)| *value != key.initial);
+    let reads = external_reads(key).map(with_entry).filter(|(value, _)| *value != key.initial);
     let source = |value, reader| {
         if installed.explain(value, reader) {
             Source::Installed

@@ -141,6 +141,8 @@ pub(crate) struct Table<'l> {
     pub(super) needs_anti_dependencies: bool,
     /// Whether the initial values are a guess. Anomalies then prove nothing.
     pub(super) is_guess: bool,
+    /// Whether neither the user nor the history states the initial values.
+    pub(super) is_initial_unknown: bool,
 }
 
 impl<'l> Table<'l> {
@@ -162,6 +164,7 @@ impl<'l> Table<'l> {
             unchecked: None,
             needs_anti_dependencies: true,
             is_guess: false,
+            is_initial_unknown: false,
         }
     }
 
@@ -244,6 +247,12 @@ impl<'l> Table<'l> {
     /// Returns the ledger's number of `txn`.
     pub(crate) fn number(&self, txn: Txn) -> u32 {
         self.entries[txn as usize]
+    }
+
+    /// Returns the transaction of `operation`, which must be one of this table.
+    pub(super) fn transaction(&self, operation: &Operation) -> Txn {
+        let is_earlier = |it: &u32| (self.ledger.entry(*it).invoked as usize) < operation.invoked;
+        self.entries.partition_point(is_earlier) as Txn
     }
 
     pub(crate) fn entry(&self, txn: Txn) -> &'l Entry {
