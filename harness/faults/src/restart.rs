@@ -64,13 +64,9 @@ impl Fault for RollingRestart {
             have caught up, are connected, and keep no hints. Nodes whose turn has not come \
             at the end are left out, which makes an upgrade unknown. A node gets the target's \
             `stop-signal`. If it exceeds `stop-timeout`, it is killed and the run is unknown. A panic \
-            during the shutdown is a crash.",
+            during the shutdown is a crash. With `at-once`, that many nodes restart together instead.",
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
-        // A suite that sets `at-once` (how many nodes to hit together) is rejected with this message.
-        node_selection: NodeSelection::FaultDecides(
-            "has no effect, because a rolling restart takes one node after the other",
-        ),
         nodes_help: "Affects only these; default: all. The seed chooses the order.",
         // No other fault may kill or pause these nodes meanwhile.
         tags: &[FaultTag::ReservesNodes],
@@ -97,13 +93,18 @@ impl Fault for RollingRestart {
     }
 
     fn draw(spec: &RestartSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        let act = |nodes| cx.for_whole_window(RestartAct { nodes, program: spec.program.clone() });
+        if !spec.at_once.is_one() {
+            let nodes = spec.common().choose_nodes(cx, rng);
+            return nodes.into_iter().map(|node| act(vec![node])).collect();
+        }
         let select_all = CommonOptions { at_once: AtOnce::All, ..spec.common() };
         let nodes = shuffled(&select_all.choose_nodes(cx, rng), rng);
         if nodes.is_empty() {
             return Vec::new();
         }
         // There is only one act, which lasts for all the time in which this fault may be active (its *window*).
-        vec![cx.for_whole_window(RestartAct { nodes, program: spec.program.clone() })]
+        vec![act(nodes)]
     }
 
     fn describe_options(_: &RestartSpec) -> OptionsInfo {
@@ -236,6 +237,15 @@ mod tests {
 
     use plan::Plan;
     use plan::suite::smoke_suite_with;
+
+    #[test]
+    fn nodes_restart_together_with_at_once() {
+        let fault = "restart: { at-once: majority, at: 1s, lasting: 5s }";
+        let faults = Plan::resolve(smoke_suite_with("", &[fault]).expect("valid"), 1).faults;
+        let nodes: BTreeSet<_> = faults.iter().flat_map(|it| it.act.reserved_nodes()).collect();
+        assert_eq!((faults.len(), nodes.len()), (3, 3));
+        assert!(faults.iter().all(|it| it.at == faults[0].at));
+    }
 
     #[test]
     fn all_nodes_are_restarted_in_an_order_that_the_seed_chooses() {

@@ -111,7 +111,6 @@ fn refusal(fault: &str, selector: &str, at_once: &str) -> Option<&'static str> {
         {
             "two lost disks"
         }
-        "restart" if at_once != "one" => "one node after the other",
         "swap-disks" if at_once != "one" => "exactly two nodes",
         "scenario" if at_once != "one" => "each step selects its own nodes",
         "join" if is_by_state => "only a spare node can join",

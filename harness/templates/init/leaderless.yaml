@@ -125,20 +125,25 @@ faults:
         - stop: kill
         - await: recovery
         - sleep: 16s
-  - scenario: { name: crash-during-catch-up, rotation: 2/3, at: 84s, lasting: 12s, overtime: 1m, exclusive: true }
-  # Each node is alone meanwhile, so that no other can refill what it drops.
+  - scenario: { name: crash-during-catch-up, rotation: 2/3, at: 84s, lasting: 10s, overtime: 1m, exclusive: true }
+  # Nodes restart in turn, and then together, so that none can refill another. By now they have compacted their files.
   - scenario:
       name: clean-restarts
-      at: 96s
-      lasting: 6s
+      at: 94s
+      lasting: 8s
       overtime: 2m
       exclusive: true
       steps:
-        - start: { partition: { shapes: [shatter] } }
-        - start: { restart: { lasting: 4s } }
-        - sleep: 4s
-        - stop: partition
+        - start: { restart: { lasting: 3s } }
+        - sleep: 3s
         - stop: restart
+        - await: recovery
+        - start: { restart: { nodes: all, at-once: all } }
+        - stop: restart
+        - await: recovery
+        - sleep: 1s
+        - start: { power-loss: { nodes: all, at-once: all } }
+        - stop: power-loss
         - await: recovery
   # A node loses its disk once the others have had `background-work` to get its data. If it then needs an operator's
   # step, take that in `start` when the file {{home}}/wiped exists.

@@ -31,7 +31,7 @@ workloads:
   - { workload: { register: { keyspace: long, keys: 16, ops-per-key: 40, read-ratio: 0.2, delete-ratio: 0.2, long-values: true } }, clients: 6, placement: per-node, rate: 30, timeout: 3s }
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
-phases: { warm-up: 4s, faults: 124s, recovery: 2s, quiesce: 30s }
+phases: { warm-up: 4s, faults: 126s, recovery: 2s, quiesce: 30s }
 
 # `schism faults` lists all faults. Partitions and pauses should outlast your server's election timeout.
 faults:
@@ -49,23 +49,31 @@ faults:
   - scenario: { name: isolated-leader, at: 71s, lasting: 12s, repeat: true, exclusive: true, if-leader: true }
   - scenario: { name: failover-in-flight, at: 83s, lasting: 8s, repeat: true, exclusive: true, if-leader: true }
   - scenario: { name: lagging-follower, at: 91s, lasting: 4s, repeat: true, exclusive: true, if-leader: true }
+  # Nodes restart in turn, and then together, so that none can refill another. By now they have compacted their files.
   - scenario:
       name: clean-restarts
       at: 95s
-      lasting: 5s
+      lasting: 8s
       overtime: 2m
       exclusive: true
       steps:
-        - start: { restart: { lasting: 4s } }
-        - sleep: 4s
+        - start: { restart: { lasting: 3s } }
+        - sleep: 3s
         - stop: restart
+        - await: recovery
+        - start: { restart: { nodes: all, at-once: all } }
+        - stop: restart
+        - await: recovery
+        - sleep: 1s
+        - start: { power-loss: { nodes: all, at-once: all } }
+        - stop: power-loss
         - await: recovery
   # n3 loses its disk once the others have shown that they work without it. If it then needs an operator's step,
   # take that in `start` when the file {{home}}/wiped exists.
   - scenario:
       name: replaced-disk
-      at: 100s
-      lasting: 6s
+      at: 103s
+      lasting: 5s
       overtime: 1m
       exclusive: true
       steps:
@@ -79,7 +87,7 @@ faults:
   - scenario:
       name: long-absence
       rotation: 1/3
-      at: 106s
+      at: 108s
       lasting: 18s
       overtime: 1m
       exclusive: true
@@ -91,5 +99,5 @@ faults:
         - start: { kill: { nodes: n2 } }
         - stop: kill
         - await: recovery
-  - scenario: { name: full-disks, rotation: 2/3, at: 118s, lasting: 6s, overtime: 1m, exclusive: true }
-  - scenario: { name: crash-during-catch-up, rotation: 3/3, at: 106s, lasting: 18s, overtime: 1m, exclusive: true }
+  - scenario: { name: full-disks, rotation: 2/3, at: 120s, lasting: 6s, overtime: 1m, exclusive: true }
+  - scenario: { name: crash-during-catch-up, rotation: 3/3, at: 108s, lasting: 18s, overtime: 1m, exclusive: true }

@@ -101,7 +101,7 @@ fn without_fuse_init_warns_and_kills_all_nodes_instead() {
 fn shorten_suite(here: &Workspace, fault: &str) {
     let suite = here
         .read("suite.yaml")
-        .replace("warm-up: 4s, faults: 124s, recovery: 2s", "warm-up: 1s, faults: 6s, recovery: 1s")
+        .replace("warm-up: 4s, faults: 126s, recovery: 2s", "warm-up: 1s, faults: 6s, recovery: 1s")
         .replace("3s: 2000, ", "3s: 30, ");
     let (head, _) = suite.split_once("\nfaults:").unwrap();
     here.write("suite.yaml", &format!("{head}\nfaults:\n  - {fault}\n"));
