@@ -41,6 +41,8 @@ data: dict[str, Version] = {}
 changes: list[str] = []
 # The event loop keeps only weak references to its tasks.
 calls: set[asyncio.Task[Any]] = set()
+# For each peer, the connections on which no reply is awaited.
+idle: dict[str, list[tuple[asyncio.StreamReader, asyncio.StreamWriter]]] = {it: [] for it in MEMBERS}
 
 
 def replicas(key: str) -> list[str]:
@@ -92,10 +94,18 @@ def serve_peer(command: str, *arguments: Any) -> Any:
 async def exchange(node: str, message: list[Any]) -> Any:
     if node == ME:
         return serve_peer(*message)
-    reader, writer = await asyncio.open_connection(node, int(PORT), limit=1 << 24)
-    with contextlib.closing(writer):
+    pool = idle[node]
+    reader, writer = pool.pop() if pool else await asyncio.open_connection(node, int(PORT), limit=1 << 24)
+    try:
         writer.write(f"{json.dumps(message)}\n".encode())
-        return json.loads(await reader.readline())
+        reply = json.loads(await reader.readline())
+    except BaseException:  # also a timeout; the peer may have restarted, which breaks all connections
+        writer.close()
+        while pool:
+            pool.pop()[1].close()
+        raise
+    pool.append((reader, writer))
+    return reply
 
 
 async def call(node: str, message: list[Any]) -> list[Any]:

@@ -32,7 +32,7 @@ cluster:
 workloads:
   # Updates race for these keys, which live for less than a second.
   - workload:
-      register: { keyspace: hot, keys: 3, ops-per-key: 8, read-ratio: 0.25, delete-ratio: 0.3, conflicts: "{{conflicts}}", quorums-overlap: "{{quorums_overlap}}", checkers: [lost-writes, convergence] }
+      register: { keyspace: hot, keys: 3, ops-per-key: 8, read-ratio: "{{0.6 if quorums_overlap else 0.25}}", delete-ratio: 0.3, conflicts: "{{conflicts}}", quorums-overlap: "{{quorums_overlap}}", checkers: [lost-writes, convergence] }
     clients: 20
     placement: per-node # clients stay with their node, so both sides of a partition get requests
     rate: 30
@@ -54,9 +54,9 @@ workloads:
   # Each node writes about 5 MB. Configure your server to flush and compact several times within that.
   - workload:
       register: { keyspace: long, keys: 16, ops-per-key: 80, read-ratio: 0.05, delete-ratio: 0.2, long-values: true, conflicts: "{{conflicts}}", quorums-overlap: "{{quorums_overlap}}", checkers: [lost-writes, convergence] }
-    clients: 10
+    clients: 20
     placement: per-node
-    rate: 35
+    rate: 40
     timeout: 2s
 
 # `quiesce` is the longest time that replicas may take to converge at the end.
@@ -65,7 +65,9 @@ background-work: 10s # hints and repairs may still change data this long after t
 
 # `schism faults` lists all faults. Clocks are behind before all partitions, and ahead after them.
 faults:
-  - power-loss: { at-once: all, at: 45s, lasting: 200ms }
+  - power-loss: { at-once: all, at: 14s, lasting: 200ms }
+  # Each node reaches another majority, so it serves requests while it misses updates.
+  - partition: { shapes: [majority-ring], at: 40s, lasting: 8s }
   - partition: { shapes: [halves, isolate, one-way, bridge], every: 2s, lasting: 3s }
   - pause: { every: 3s, lasting: 2s }
   - kill: { every: 4s, lasting: 1s }
