@@ -81,6 +81,6 @@ schemas! { |generator| // The schemas use `generator` to refer to each other.
     }
     TargetName = { "enum": registry::target_names() }
     TargetNameOrFile = {
-        "anyOf": [generator.subschema_for::<TargetName>(), { "type": "string", "pattern": "[/.]" }],
+        "anyOf": [generator.subschema_for::<TargetName>(), { "type": "string", "pattern": "[/.]|\\{\\{" }],
     }
 }
