@@ -290,7 +290,7 @@ fn every_server_carries_out_every_kind_of_operation() {
 fn a_benchmark_leaves_a_page_a_log_and_figures_to_compare() {
     let scratch = Scratch::new();
     let line =
-        format!("{} --rates 500,1000 --warm-up 0s --duration 200ms --timeout 1m", against(|_| OK));
+        format!("{} --rates 100,200 --warm-up 0s --duration 1s --timeout 1m", against(|_| OK));
     scratch.schism(&line, 0);
     let log = scratch.read("runs/bench/bench/latest/latency.hlog");
     let tags = IntervalLogIterator::new(log.as_bytes()).filter_map(|entry| match entry.unwrap() {
@@ -305,7 +305,7 @@ fn a_benchmark_leaves_a_page_a_log_and_figures_to_compare() {
     );
     scratch.schism(&format!("{line} --runs later"), 0);
     let said = scratch.schism("compare runs later", 2);
-    assert!(said.contains("1000/s update p50"), "{said}");
+    assert!(said.contains("200/s update p50"), "{said}");
     browser::look_at(&scratch.path("runs/bench/bench/latest/report.html"), 3);
 }
 
