@@ -24,8 +24,8 @@ timeouts: { startup: 3m, setup: 3m, connect: 10s, recovery: 2m }
 faults:
   - scenario: { name: full-disks, at: 0s, lasting: 8s, overtime: 2m }
   - partition: { nodes: n2, at: 8s, lasting: 12s }
-  - restart: { at: 24s, lasting: 6s }
-  - restart: { at-once: all, at: 32s, lasting: 2s }
+  - restart: { at-once: all, at: 24s, lasting: 2s }
+  - restart: { at: 30s, lasting: 6s }
   - scenario:
       name: replaced-disk
       at: 36s

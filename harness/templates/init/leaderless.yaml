@@ -128,7 +128,7 @@ faults:
         - await: recovery
         - sleep: 16s
   - scenario: { name: crash-during-catch-up, rotation: 2/3, at: 84s, lasting: 10s, overtime: 1m, exclusive: true }
-  # Nodes restart in turn, and then together, so that none can refill another. By now they have compacted their files.
+  # By now the nodes have compacted their files. They first restart together, so that none can refill another.
   - scenario:
       name: clean-restarts
       at: 94s
@@ -136,16 +136,16 @@ faults:
       overtime: 2m
       exclusive: true
       steps:
-        - start: { restart: { lasting: 3s } }
-        - sleep: 3s
-        - stop: restart
-        - await: recovery
         - start: { restart: { nodes: all, at-once: all } }
         - stop: restart
         - await: recovery
         - sleep: 1s
         - start: { power-loss: { nodes: all, at-once: all } }
         - stop: power-loss
+        - await: recovery
+        - start: { restart: { lasting: 3s } }
+        - sleep: 3s
+        - stop: restart
         - await: recovery
   # A node loses its disk once the others have had `background-work` to get its data. If it then needs an operator's
   # step, take that in `start` when the file {{home}}/wiped exists.

@@ -49,7 +49,7 @@ faults:
   - scenario: { name: isolated-leader, at: 71s, lasting: 12s, repeat: true, exclusive: true, if-leader: true }
   - scenario: { name: failover-in-flight, at: 83s, lasting: 8s, repeat: true, exclusive: true, if-leader: true }
   - scenario: { name: lagging-follower, at: 91s, lasting: 4s, repeat: true, exclusive: true, if-leader: true }
-  # Nodes restart in turn, and then together, so that none can refill another. By now they have compacted their files.
+  # By now the nodes have compacted their files. They first restart together, so that none can refill another.
   - scenario:
       name: clean-restarts
       at: 95s
@@ -57,16 +57,16 @@ faults:
       overtime: 2m
       exclusive: true
       steps:
-        - start: { restart: { lasting: 3s } }
-        - sleep: 3s
-        - stop: restart
-        - await: recovery
         - start: { restart: { nodes: all, at-once: all } }
         - stop: restart
         - await: recovery
         - sleep: 1s
         - start: { power-loss: { nodes: all, at-once: all } }
         - stop: power-loss
+        - await: recovery
+        - start: { restart: { lasting: 3s } }
+        - sleep: 3s
+        - stop: restart
         - await: recovery
   # n3 loses its disk once the others have shown that they work without it. If it then needs an operator's step,
   # take that in `start` when the file {{home}}/wiped exists.
