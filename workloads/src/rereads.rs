@@ -43,7 +43,7 @@ struct Rereads {
     /// The numbers of acknowledged updates, generated operations and rereads so far.
     updates: u64,
     operations: u64,
-    rereads: u64,
+    drawn: u64,
     nodes: BTreeMap<String, NodeState>,
     /// The node that gets the next operation.
     next_node: String,
@@ -83,7 +83,7 @@ pub(crate) fn with_rereads<G: Generator + 'static>(
         sample: Vec::new(),
         updates: 0,
         operations: 0,
-        rereads: 0,
+        drawn: 0,
         nodes: BTreeMap::new(),
         next_node: String::new(),
     })
@@ -109,12 +109,12 @@ impl Rereads {
         let returned = self.nodes.get_mut(&self.next_node).filter(|node| node.burst > 0);
         let share = if returned.is_some() { BURST_SHARE } else { self.share };
         if self.sample.is_empty()
-            || (self.rereads + 1) * OPERATIONS_PER_REREAD_MIN > self.operations
+            || (self.drawn + 1) * OPERATIONS_PER_REREAD_MIN > self.operations
             || !self.rng.random_bool(share)
         {
             return None;
         }
-        self.rereads += 1;
+        self.drawn += 1;
         // A node that kept answering may still have missed the latest updates.
         let missed = returned.map_or(ABSENCE_UPDATES, |node| {
             node.burst -= 1;

@@ -109,7 +109,7 @@ mod tests {
 
     /// Returns the findings on a write through n2 and a wipe of n2, which the words of `script` follow.
     fn check(script: &str) -> Vec<Finding> {
-        let note = |kind, f, value: &Value| json!({ "process": "nemesis", "type": kind, "f": f, "value": value });
+        let nemesis = |kind, f, value: &Value| json!({ "process": "nemesis", "type": kind, "f": f, "value": value });
         let operation = |node: &str, f, outcome, value: Value| {
             let argument = if f == "write" { value.clone() } else { Value::Null };
             let event = |kind, value| json!({ "process": 0, "node": node, "type": kind, "f": f, "key": "k:1", "value": value });
@@ -125,11 +125,11 @@ mod tests {
         events.extend(
             ["begin", "end"]
                 .into_iter()
-                .flat_map(|f| ["invoke", "info"].map(|kind| note(kind, f, &wipe))),
+                .flat_map(|f| ["invoke", "info"].map(|kind| nemesis(kind, f, &wipe))),
         );
         for word in script.split(' ') {
             events.extend(match word.split_once(':') {
-                Some(("crash", node)) => vec![note(
+                Some(("crash", node)) => vec![nemesis(
                     "info",
                     "crash",
                     &json!({ "node": node, "status": "exited with code 1" }),

@@ -30,7 +30,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::{Function, Value};
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
 pub(super) use self::message::Reply;
 use self::process::Process;
@@ -74,9 +74,7 @@ pub(super) struct CommandConnector {
     program: Arc<Program>,
     datatype: Datatype,
     login: Login,
-    /// The fields `r` and `w` of each request, if the workload sets them.
-    quorums: Map<String, Json>,
-    long_values: bool,
+    options: ClientOptions,
     /// Whether each connection has a process group of its own, even if the program can multiplex.
     is_exclusive: bool,
 }
@@ -86,8 +84,7 @@ pub(super) struct CommandClient {
     channel: Channel,
     timeout: Duration,
     datatype: Datatype,
-    quorums: Map<String, Json>,
-    long_values: bool,
+    options: ClientOptions,
     is_usable: bool,
     has_sent: bool,
     /// Whether the node refused the first request with `reconnect`, so that reconnecting to it is futile.
@@ -137,16 +134,13 @@ impl CommandConnector {
             program,
             datatype,
             login,
-            quorums: Map::new(),
-            long_values: false,
+            options: ClientOptions::default(),
             is_exclusive: false,
         }
     }
 
     pub(super) fn with_options(self, options: ClientOptions) -> CommandConnector {
-        let levels = [("r", options.r), ("w", options.w)].into_iter();
-        let quorums = levels.filter_map(|(name, level)| Some((name.to_owned(), json!(level?))));
-        CommandConnector { quorums: quorums.collect(), long_values: options.long_values, ..self }
+        CommandConnector { options, ..self }
     }
 
     /// Returns a connector whose clients are killed when they are dropped. Nothing else closes the
@@ -172,8 +166,7 @@ impl CommandConnector {
             channel,
             timeout,
             datatype,
-            quorums: self.quorums.clone(),
-            long_values: self.long_values,
+            options: self.options,
             is_usable: true,
             has_sent: false,
             is_elsewhere: false,
@@ -277,7 +270,10 @@ impl CommandClient {
         let Invocation { f, key, value } = invocation;
         let is_custom = self.datatype == Datatype::Custom && *f != Function::ReadReplica;
         let name = if is_custom { f.name().to_owned() } else { f.name().replace('-', "_") };
-        let mut message = Json::Object(self.quorums.clone());
+        let ClientOptions { r, w, long_values, .. } = self.options;
+        let quorums = [("r", r), ("w", w)].into_iter();
+        let mut message: Json =
+            quorums.filter_map(|(name, level)| Some((name, json!(level?)))).collect();
         message["key"] = json!(key);
         let cas = invocation.cas().filter(|_| !is_custom);
         if let Some([from, to]) = cas {
@@ -285,8 +281,7 @@ impl CommandClient {
         } else if *value != Value::Nil {
             message["value"] = json!(value);
         }
-        let is_long = self.long_values;
-        let padding_of = |number: Option<i64>| number.filter(|_| is_long).map(filler::letters);
+        let padding_of = |number: Option<i64>| number.filter(|_| long_values).map(filler::letters);
         if let Some(padding) = padding_of(value.number()) {
             message["padding"] = padding.into();
         }
